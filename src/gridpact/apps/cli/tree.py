@@ -102,7 +102,7 @@ _COMMUNITY = Group(
                 "office.members:members", "Import the member table, to add or update members."
             ),
             "opening": Command(
-                "office.opening:opening", "Enter the balances brought from another program."
+                "office.opening:opening", "Enter the balances of members, bank and cash."
             ),
             "invite": Command(
                 "office.invite:invite", "Print a link with which a person joins the web app."

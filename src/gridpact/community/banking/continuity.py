@@ -130,3 +130,18 @@ def _list_sums_until(day: date, movements: Sequence[Movement]) -> set[int]:
     earlier_cents = sum(item.cents for item in movements if day - item.day > DATE_SHIFT_MAX)
     near = (item.cents for item in movements if abs(day - item.day) <= DATE_SHIFT_MAX)
     return set(accumulate(near, initial=earlier_cents))
+
+
+def find_initial_balance(statements: Iterable[Balances], movements: Sequence[Movement]) -> int:
+    """Return an account's balance before all its movements, going by its earliest statement."""
+    ordered = sorted(statements)
+    first, unstated = ordered[0], [item for item in movements if not item.is_stated]
+    likely = first.opening_cents - sum(i.cents for i in unstated if i.day < first.first_day)
+    has_earlier = any(item.day <= first.first_day for item in unstated)
+    before = _list_sums_until(first.first_day, unstated) if has_earlier else {0}
+    # Where dates leave a choice, such as two statements of one day, the closing balance decides.
+    booked_cents = sum(item.cents for item in movements if item.day <= first.last_day)
+    fitting = {balance - cents for balance in _list_openings(ordered) for cents in before} & {
+        item.closing_cents - booked_cents for item in ordered if item.last_day == first.last_day
+    }
+    return likely if likely in fitting else min(fitting, default=likely)

@@ -77,3 +77,16 @@ def save_statements(
         " DO UPDATE SET account = excluded.account, is_stated = 1 WHERE excluded.is_stated",
         [(entry_id, *source) for entry_id, source in sources.items()],
     )
+
+
+def select_entered_balances(db: Connection) -> list[tuple[str, date, int]]:
+    """Return the account, day and cents of each balance that the treasurer has entered, by day."""
+    rows = db.execute("SELECT account, day, cents FROM entered_balances ORDER BY day, rowid")
+    return [(account, date.fromisoformat(day), cents) for account, day, cents in rows]
+
+
+def save_entered_balance(db: Connection, account: str, day: date, cents: int | None) -> None:
+    """Store an account's balance at the end of a day. None removes it."""
+    db.execute("DELETE FROM entered_balances WHERE account = ? AND day = ?", (account, str(day)))
+    if cents is not None:
+        db.execute("INSERT INTO entered_balances VALUES (?, ?, ?)", (account, str(day), cents))

@@ -12,6 +12,10 @@ from gridpact.community.banking import SepaFiles
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.database.cache import cache_accounts
 from gridpact.community.database.connection import read_database
+from gridpact.community.database.opening_balances import (
+    make_account_reference,
+    make_opening_reference,
+)
 from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.database.versions import read_version
@@ -19,12 +23,13 @@ from gridpact.community.payments.balances import batches_of, booked_until, dues,
 from gridpact.community.payments.batches import files_for_bank, require_issued_items
 from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
 from gridpact.community.payments.holds import find_suggested_members
-from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.payments.reconciliation import Reconciliation
-from gridpact.community.views.books.cash_flow import Flows, sum_flows
+from gridpact.community.views.books.cash_flow import BankMonth, Flows, sum_flows, summarize_month
+from gridpact.community.views.books.cash_report import CashReport, compute_cash_report
 from gridpact.community.views.books.entries import EntryRow, list_entries
 from gridpact.community.views.books.invoice_list import InvoiceRow, label_namesakes, list_invoices
-from gridpact.community.views.books.labels import OPENING, SALES
+from gridpact.community.views.books.labels import ON_ACCOUNT, OPENING, SALES
+from gridpact.community.views.books.money_accounts import MoneyAccount, list_bank_accounts
 from gridpact.community.views.books.records import Records, read_records
 from gridpact.community.views.checks import check_statements
 from gridpact.community.views.open_amounts import OpenAmount, list_open_amounts
@@ -70,25 +75,20 @@ class Finances:
     def subjects(self) -> dict[str, Subject]:
         """The member and the latest invoice, or sales account, of each payment reference."""
         records = self.records
-        sales_accounts = {
-            reference: Subject(member, records.parties[member].name, reference, SALES)
+        names: dict[str, str | Message] = {}
+        for member in records.parties:
+            names[make_sales_reference(member)] = SALES
+            names[make_opening_reference(member)] = OPENING
+            names[make_account_reference(member)] = ON_ACCOUNT
+        subjects = {
+            reference: Subject(member, records.parties[member].name, reference, names[reference])
             for reference, member in records.owners.items()
-            if reference == make_sales_reference(member)
+            if reference in names
         }
-        openings = {
-            document.reference: Subject(member, document.member.name, document.reference, OPENING)
-            for _, member, document in list_opening_documents(self.office)
+        return subjects | {
+            document.reference: Subject(member, document.member.name, document.reference, number)
+            for number, (_, member, document) in records.documents.items()
         }
-        return (
-            sales_accounts
-            | openings
-            | {
-                document.reference: Subject(
-                    member, document.member.name, document.reference, number
-                )
-                for number, (_, member, document) in records.documents.items()
-            }
-        )
 
     @cached_property
     def invoices(self) -> list[InvoiceRow]:
@@ -97,7 +97,7 @@ class Finances:
 
     @cached_property
     def entries(self) -> dict[int, Entry]:
-        """Bank entries, cash payments and write-offs by id."""
+        """The entries by id."""
         return entries_of(self.office)
 
     @cached_property
@@ -167,6 +167,25 @@ class Finances:
     def flows(self) -> Flows:
         """The movements of the bank account."""
         return _read_flows(self.office)
+
+    @cached_property
+    def bank_accounts(self) -> list[MoneyAccount]:
+        """The bank accounts with their opening balances."""
+        return list_bank_accounts(self.office)
+
+    @property
+    def is_bank_balance_known(self) -> bool:
+        """Whether each bank account with entries has an opening balance."""
+        return all(item.is_known or not item.movements for item in self.bank_accounts)
+
+    @cached_property
+    def last_cash_report(self) -> CashReport:
+        """The cash report of the year that has ended last."""
+        return compute_cash_report(self.office, self.records, self.today.year - 1)
+
+    def summarize_month(self, day: date) -> BankMonth:
+        """Return the bank accounts in the month of a day."""
+        return summarize_month(self.flows, self.bank_accounts, day)
 
 
 @cache_accounts

@@ -10,8 +10,8 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.payments.balances import batches_of
+from gridpact.community.views.books.journal_table import tabulate_journal
 from gridpact.community.views.books.records import read_records
-from gridpact.community.views.books.reports import tabulate_journal
 
 STEPS = (
     "sepa",
@@ -51,7 +51,7 @@ def test_every_command_runs(june, tmp_path, monkeypatch, options):
         assert result.exit_code == 0, result.output
         assert json.loads(result.stdout) if options else result.stdout
     rows = tabulate_journal(read_records(june), 2026).rows
-    assert len({row[-1] for row in rows if row[1] == "E6"}) == 2  # A reversal has its own text.
+    assert len({str(row[9]) for row in rows if row[1] == "E6"}) == 2  # A reversal has its own text.
 
 
 def test_the_steps_have_every_command():

@@ -34,30 +34,31 @@ def books(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Show a year's income statement, VAT totals and trial balance, or export its books.
+    """Show a year's cash report, result, VAT totals and trial balance, or export its books.
 
     Example: `gridpact community books sonnfeld 2026 --out books-2026`
     """
     from dataclasses import asdict
 
+    from gridpact.community.views.books.cash_report import compute_cash_report
     from gridpact.community.views.books.export import export_year
     from gridpact.community.views.books.records import read_records
-    from gridpact.community.views.books.reports import describe_result
+    from gridpact.community.views.books.reports import describe_year
     from gridpact.community.views.books.result import compute_result
     from gridpact.community.views.books.statements import compute_producer_statements
 
     office = open_office(folder)
     records = read_records(office)
-    result = compute_result(records, year)
+    cash, result = compute_cash_report(office, records, year), compute_result(records, year)
     files = []
     if out:
         with progress_bar("exporting", quiet=as_json) as show:
             files = export_year(office, records, year, out, clock.today(office), show)
     if as_json:
         producers = compute_producer_statements(records, year)
-        print_records(records, **asdict(result), producers=producers, files=files)
+        print_records(records, **asdict(result), producers=producers, files=files, cash=cash)
         return
-    print_parts(records, describe_result(result, office.settings.currency))
+    print_parts(records, describe_year(cash, result, office.settings.currency))
     if out:
         typer.echo(f"\nWrote {len(files)} files to {out}. Start with {out / files[0]}.")
 
@@ -157,7 +158,8 @@ def sales(
     from gridpact.community.views.books.records import read_records
     from gridpact.community.views.books.sales import compute_sales_statements
     from gridpact.community.views.books.sales_letter import compose_sales_statement, write_sales_csv
-    from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+    from gridpact.core.files import OWNER_ONLY, write_atomically
+    from gridpact.core.output_files import replace_output
     from gridpact.core.text.translation import Translator
 
     runner = Runner(command, folder, quiet=as_json) if paid or unpaid else None
@@ -172,13 +174,13 @@ def sales(
         party = records.parties[statement.seller]
         letter = compose_sales_statement(settings, statement, party, today)
         if out:
-            make_folder(out)
-            path = out / f"sales-{statement.seller}-{period}.pdf"
-            write_atomically(path, write_pdf(office, letter), OWNER_ONLY)
+            name = f"sales-{statement.seller}-{period}"
             table = write_sales_csv(
                 office, statement, Translator(settings.language, settings.country)
             )
-            write_atomically(path.with_suffix(".csv"), table, OWNER_ONLY)
+            with replace_output(out, name) as aside:  # Other sellers and periods stay.
+                write_atomically(aside / f"{name}.pdf", write_pdf(office, letter), OWNER_ONLY)
+                write_atomically(aside / f"{name}.csv", table, OWNER_ONLY)
         if not as_json:
             heading = f"Sales of {party.name} ({statement.seller}), {period}\n"
             typer.echo(f"\n{heading}" if index else heading)

@@ -1,4 +1,4 @@
-"""`community opening`: the balances that members bring from another program."""
+"""`community opening`: the balances of members, bank accounts and cash on a day."""
 
 from __future__ import annotations
 
@@ -22,7 +22,8 @@ def opening(
         typer.Argument(
             exists=True,
             dir_okay=False,
-            help="Lines like 'Ada Moser;12.50'. The member owes a positive amount.",
+            help="Lines like 'Ada Moser;12.50', 'Bank account;500.00' or 'Cash;20'. "
+            "A member owes a positive amount.",
         ),
     ],
     day: Annotated[
@@ -32,28 +33,43 @@ def opening(
     as_json: Json = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Enter or correct the balances that members bring from another program.
+    """Enter or correct members' opening balances, or the balance of the bank account or cash.
+
+    The balance of bank or cash is that at the end of the day. An empty amount removes it.
 
     Example: `gridpact community opening sonnfeld balances.csv --date 2026-12-31`
     """
+    from gridpact.community.actions.account_balances import SetAccountBalances, split_account_lines
     from gridpact.community.actions.opening_balances import SetOpeningBalances
     from gridpact.energy.tables.dialect import decode_text
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json)
-    action = SetOpeningBalances(decode_text(table.read_bytes()), day.date())
-    if dry_run:
-        plan = action.plan(runner.office, runner.session.today)
-        runner.report(plan.findings)
-        balances, summary = plan.preview, "Nothing was changed."
-    else:
-        outcome = runner.run(action)
-        balances, summary = outcome.result, str(outcome.summary)
+    accounts, text = split_account_lines(runner.office, decode_text(table.read_bytes()))
+    of_accounts = SetAccountBalances(accounts, day.date())
+    of_members = SetOpeningBalances(text, day.date())
+    # Planned first, so that an error in any line changes nothing.
+    account_plan = runner.plan(of_accounts) if accounts else None
+    balances, summaries = [], []
+    if text.strip() or not accounts:
+        if dry_run:
+            plan = of_members.plan(runner.office, runner.session.today)
+            runner.report(plan.findings)
+            balances = plan.preview
+        else:
+            outcome = runner.run(of_members)
+            balances, summaries = outcome.result, [outcome.summary]
+    if account_plan and not dry_run:
+        summaries.append(runner.apply(of_accounts, account_plan).summary)
     if as_json:
-        rows = [item._asdict() for item in balances]
-        print_json({"opening_balances": rows, "findings": runner.encode_findings()})
+        rows, findings = [item._asdict() for item in balances], runner.encode_findings()
+        print_json({"opening_balances": rows, "findings": findings, "accounts": accounts})
         return
+    currency = runner.office.settings.currency
+    for number, real_cents in accounts.items():
+        amount = "no balance" if real_cents is None else f"{real_cents / 100:,.2f} {currency}"
+        typer.echo(f"{'Cash' if number == 'cash' else number or 'Bank account'} has {amount}")
     for _, name, old_cents, cents in balances:
-        amount = f"{abs(cents) / 100:,.2f} {runner.office.settings.currency}"
+        amount = f"{abs(cents) / 100:,.2f} {currency}"
         before = f" (was {old_cents / 100:,.2f})" if old_cents not in (0, cents) else ""
         typer.echo(f"{name} {'gets' if cents < 0 else 'owes'} {amount}{before}")
-    typer.echo(summary)
+    typer.echo("\n".join(map(str, summaries)) or "Nothing was changed.")

@@ -15,6 +15,7 @@ from gridpact.apps.web.office.launch import tasks as launch
 from gridpact.apps.web.office.members import tasks as members
 from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.apps.web.office.readings import tasks as readings
+from gridpact.apps.web.office.reports import tasks as reports
 from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.readings.inbox import list_held
@@ -33,6 +34,7 @@ _SLOW_SOURCES: dict[str, _Source] = {
 _QUICK_SOURCES: dict[str, _Source] = {
     "/office/members": members.list_tasks,
     "/office/payments": payments.list_tasks,
+    "/office/reports": reports.list_tasks,
     "/office/settings": settings.list_tasks,
     launch.PATH: launch.list_tasks,
 }

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from gridpact.community.database.journal import JournalRow
+    from gridpact.community.views.books.money_accounts import MoneyAccount
 
 Flows = dict[date, Counter[tuple[Account, bool]]]
 """Cents by a month's first day, then by the other account and whether the money was received."""
@@ -24,7 +25,7 @@ class BankMonth:
 
     first_day: date
     opening_cents: int
-    """Sum of all earlier entries; a balance from before the first statement is not known."""
+    """The accounts' opening balances, as far as they are known, and all earlier entries."""
     flows: Counter[tuple[Account, bool]]
 
     @property
@@ -72,8 +73,10 @@ def sum_flows(journal: Iterable[JournalRow]) -> Flows:
     return dict(flows)
 
 
-def summarize_month(flows: Flows, day: date) -> BankMonth:
+def summarize_month(flows: Flows, accounts: Iterable[MoneyAccount], day: date) -> BankMonth:
     """Return the bank account in the month of a day."""
     first_day = day.replace(day=1)
     opening_cents = sum(amounts.total() for month, amounts in flows.items() if month < first_day)
+    next_month = shift_month(day, 1)
+    opening_cents += sum(item.opening_cents for item in accounts if item.start < next_month)
     return BankMonth(first_day, opening_cents, flows.get(first_day, Counter()))

@@ -7,8 +7,10 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from gridpact.community.views.books import reports
+from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.entries import list_entries
 from gridpact.community.views.books.invoice_list import list_invoices
+from gridpact.community.views.books.journal_table import tabulate_journal
 from gridpact.community.views.books.letters import (
     compose_account_statement,
     compose_producer_statement,
@@ -24,9 +26,8 @@ from gridpact.community.views.books.statements import (
 )
 from gridpact.community.views.books.tables import Table, mark_rehearsal, write_csv, write_workbook
 from gridpact.community.views.summary.service import MoneyView
-from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
-from gridpact.core.output_files import FILE_LIST, read_file_list, replace_output
+from gridpact.core.output_files import list_unhashed, replace_output, require_output_folder
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
@@ -51,15 +52,10 @@ def export_year(
     Raises:
         InputError: `out` contains files but no earlier books, or a PDF cannot be rendered.
     """
-    names = {path.name for path in out.iterdir()} if out.is_dir() else set()
     # One file of such a name could be the user's own.
-    is_earlier = {"books.xlsx", "journal.csv"} <= (read_file_list(out / FILE_LIST) or names)
-    if out.is_file() or (names and not is_earlier):
-        text = Message("This folder contains other files, but no earlier books. Choose a new one.")
-        raise InputError([Problem(str(out), text)])
+    require_output_folder(out, {"books.xlsx", "journal.csv"})
     files = list_files(office, records, year, today)
-    # Resolved, because the temporary folder is named after the target, and "." has no name.
-    with replace_output(out.resolve()) as aside:
+    with replace_output(out, "books", unlisted=list_unhashed(out)) as aside:
         for done, (name, render) in enumerate(files.items(), start=1):
             make_folder((aside / name).parent)
             write_atomically(aside / name, render(), OWNER_ONLY)
@@ -73,21 +69,23 @@ def list_files(
     """Return the names of the year's files, each with the function that renders it."""
     settings = office.settings
     translator = Translator(settings.language, settings.country)
-    summary = reports.describe_result(compute_result(records, year), settings.currency)
+    cash = compute_cash_report(office, records, year)
+    summary = reports.describe_year(cash, compute_result(records, year), settings.currency)
     title = Message("Annual accounts {year}", year=str(year))
     accounts = list_active_accounts(records, year)
 
     @cache
     def list_sheets() -> list[Table]:
         invoices = [row for row in list_invoices(office, records, today) if row.day.year == year]
+        paid, money, *others = (part for part in summary if isinstance(part, Table))
         sheets = [
-            reports.tabulate_journal(records, year),
+            tabulate_journal(records, year),
             reports.tabulate_invoices(invoices),
             reports.tabulate_entries(
                 [row for row in list_entries(records) if row.day.year == year]
             ),
             reports.tabulate_member_balances(accounts),
-            *(part for part in summary if isinstance(part, Table)),
+            *(*others, paid, money),  # Released sheets keep their positions.
         ]
         return list(map(mark_rehearsal, sheets)) if office.is_rehearsal else sheets
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.journal import Account
+from gridpact.community.database.journal import CORRECTION, REVERSAL, Account
+from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -43,6 +44,19 @@ KINDS = {
     "sales": Message("Collected for your sales"),
     "opening_balance": Message("Balance from the previous program"),
 }
+POSTINGS = {
+    "set_off": KINDS["set_off"],
+    "write_off": KINDS["write_off"],
+    "sales": Message("Collected for a seller"),
+}
+"""The postings that move no money, as the office's journal names them."""
+JOURNAL_TEXTS = {
+    REVERSAL: Message("Reversal"),
+    CORRECTION: Message("Correction"),
+    OPENING_BALANCE: KINDS["opening_balance"],
+    "reverse charge": Message("VAT owed under reverse charge"),
+}
+"""The texts that the journal stores, which are English keys."""
 STATES = {
     "paid": Message("paid"),
     "written_off": Message("rest written off"),
@@ -59,7 +73,9 @@ STATES = {
     "possible_duplicate": Message("possible duplicate"),
     "reversed": Message("reversed"),
 }
+CARRY_FORWARD = Message("Balances brought forward")
 SALES = Message("Sales proceeds")
+ON_ACCOUNT = Message("Payment on account")
 SELLERS_INVOICE = Message("Invoice in a seller's name")
 VAT_SIDES = {"sales": Message("Sales"), "purchases": Message("Purchases")}
 VAT_CATEGORIES = {

@@ -110,12 +110,8 @@ def compose_producer_statement(
     payments: list[list[Cell]] = [
         [Message("Owed to you at the start of the year"), Cents(statement.opening_cents)],
         [credit_notes, amounts[-1]],
-        [labels.KINDS["payout"], Cents(-statement.paid_cents)],
+        *([labels.KINDS[kind], Cents(-cents)] for kind, cents in statement.settlements.items()),
     ]
-    if statement.set_off_cents:
-        payments.append([labels.KINDS["set_off"], Cents(-statement.set_off_cents)])
-    if statement.written_off_cents:
-        payments.append([labels.KINDS["write_off"], Cents(-statement.written_off_cents)])
     end = min(today, date(statement.year, 12, 31))
     closing = (Message("Owed to you on {day}", day=end), Cents(statement.closing_cents))
     parts: list[Table | Message] = [

@@ -8,6 +8,7 @@
 #set text(font: ("Open Sans", "Liberation Sans", "DejaVu Sans"), size: 9.5pt, lang: d.language, number-width: "tabular")
 #set par(leading: 0.55em)
 #let small(body) = text(8pt, grey, body)
+#let bold(body) = text(weight: "semibold", body)
 #let lines(items) = items.map(item => [#item]).join(linebreak())
 
 #set page(
@@ -53,8 +54,8 @@
       stroke: (_, _) => (bottom: 0.5pt + light),
       inset: (x, _) => (left: if x > 0 { 4mm } else { 0mm }, right: 0mm, y: 1.8mm),
       table.header(..part.header.map(small)),
-      ..part.rows.flatten(),
-      ..part.total.map(cell => text(weight: "semibold", cell)),
+      ..part.rows.enumerate().map(((i, row)) => if i in part.subtotals { row.map(bold) } else { row }).flatten(),
+      ..part.total.map(bold),
     )
   } else {
     block(breakable: false, above: 10mm, below: 10mm, grid(

@@ -136,6 +136,7 @@ def _lay_out(
         "header": header,
         "rows": rows,
         "total": total,
+        "subtotals": list(part.subtotals),
         "numeric": numeric,
         "wide": numeric.index(True) - 1,  # the last text column takes the spare width
     }

@@ -5,8 +5,9 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.journal import CORRECTION, REVERSAL, Account
+from gridpact.community.database.journal import Account
 from gridpact.community.views.books import labels
+from gridpact.community.views.books.cash_tables import describe_cash_report
 from gridpact.community.views.books.tables import Cell, Cents, Table
 from gridpact.community.views.unrecorded import describe_unknown_rows
 from gridpact.core.text.translation import Message, Money
@@ -15,30 +16,11 @@ from gridpact.core.units import NANO_PER_CENT
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from gridpact.community.views.books.cash_report import CashReport
     from gridpact.community.views.books.entries import EntryRow
     from gridpact.community.views.books.invoice_list import InvoiceRow
-    from gridpact.community.views.books.records import Records
     from gridpact.community.views.books.result import YearResult
     from gridpact.community.views.books.statements import AccountStatement
-
-
-def tabulate_journal(records: Records, year: int) -> Table:
-    """Return the year's postings."""
-    rows: list[list[Cell]] = []
-    for row in records.journal:
-        if row.day.year == year:
-            entry, member = records.entries.get(row.voucher), records.parties.get(row.member)
-            accounts = labels.ACCOUNTS[row.debit], labels.ACCOUNTS[row.credit]
-            texts = (entry.category, entry.text) if entry else ("", row.text)
-            if entry and row.text in (REVERSAL, CORRECTION):
-                texts = entry.category, f"{row.text}: {entry.text}"
-            party = row.member, member.name if member else "", row.reference
-            rows.append([row.day, row.voucher, *accounts, Cents(row.cents), *party, *texts])
-    header = (
-        *(labels.DATE, labels.VOUCHER, labels.DEBIT, labels.CREDIT, labels.AMOUNT),
-        *(Message("Member id"), labels.MEMBER, labels.REFERENCE, labels.CATEGORY, labels.TEXT),
-    )
-    return Table(Message("Journal"), header, rows)
 
 
 def tabulate_invoices(invoices: Sequence[InvoiceRow], *, is_brief: bool = False) -> Table:
@@ -95,19 +77,18 @@ def tabulate_member_balances(statements: Sequence[AccountStatement]) -> Table:
     return Table(labels.ACCOUNTS[Account.MEMBERS], header, rows)
 
 
-def describe_result(result: YearResult, currency: str) -> list[Table | Message]:
-    """Return the result, the VAT totals and the trial balance, each followed by its notes."""
+def describe_year(cash: CashReport, result: YearResult, currency: str) -> list[Table | Message]:
+    """Return the cash report, the result, the VAT totals and the trial balance, with notes."""
     return [
+        *describe_cash_report(cash, currency),
         _tabulate_result(result),
+        Message("Invoices and credit notes count in the year of their date, whether paid or not."),
         *_list_notes(result, currency),
-        _tabulate_vat(result),
+        tabulate_vat(result),
         *_list_gaps(result),
         *_list_vat_notes(result),
-        _tabulate_balances(result),
-        Message(
-            "Debit balances are positive. The bank account is the sum of the imported "
-            "statements, without any balance from before the first one."
-        ),
+        _tabulate_balances(result, cash),
+        Message("Debit balances are positive."),
     ]
 
 
@@ -172,33 +153,61 @@ def _list_notes(result: YearResult, currency: str) -> list[Message]:
     return notes
 
 
-def _tabulate_vat(result: YearResult) -> Table:
+def tabulate_vat(result: YearResult) -> Table:
+    """Return the VAT totals, and the VAT payable."""
+    sales = [row for row in result.vat if row.side == "sales"]
+    purchases = [row for row in result.vat if row.side == "purchases" and row.category != "AE"]
+    groups = (
+        (labels.VAT_SIDES["sales"], sales),
+        (Message("Owed as the buyer"), result.reverse_charge),
+        (labels.VAT_SIDES["purchases"], [*purchases, *result.reverse_charge]),
+    )
     rows: list[list[Cell]] = [
         [
-            labels.VAT_SIDES[row.side],
-            labels.VAT_CATEGORIES.get(row.category, row.category),
+            *(name, labels.VAT_CATEGORIES.get(row.category, row.category)),
             *(_name_rate(row.rate_permille), Cents(row.net_cents), Cents(row.vat_cents)),
         ]
-        for row in result.vat
+        for name, group in groups
+        for row in group
     ]
+    # With this row, the VAT on sales and as the buyer, less the other rows, is the VAT payable.
+    rows += (
+        [Message("Non-deductible input VAT"), "", "", "", Cents(row.cents)]
+        for row in result.rows
+        if row.account is Account.INPUT_VAT
+    )
     header = (Message("Kind"), labels.CATEGORY, labels.RATE, labels.NET, labels.VAT)
     total = (Message("VAT payable"), "", "", "", Cents(result.vat_payable_cents))
     return Table(Message("VAT totals"), header, rows, total)
 
 
 def _list_vat_notes(result: YearResult) -> list[Message]:
-    if any(row.category == "AE" and row.side == "purchases" for row in result.vat):
+    if any(not row.rate_permille for row in result.reverse_charge):  # The profile has no rate.
         return [Message("The VAT that the community owes under reverse charge is not included.")]
     return []
 
 
-def _tabulate_balances(result: YearResult) -> Table:
-    rows: list[list[Cell]] = [
-        [
-            labels.ACCOUNTS[row.account],
-            *map(Cents, (row.opening_cents, row.debit_cents, row.credit_cents, row.closing_cents)),
-        ]
+def _tabulate_balances(result: YearResult, cash: CashReport) -> Table:
+    """Return the journal's trial balance, with the opening balances that the journal lacks."""
+    amounts = {Account.BANK: [0, 0, 0], Account.CASH: [0, 0, 0]} | {
+        row.account: [row.opening_cents, row.debit_cents, row.credit_cents]
         for row in result.balances
+    }
+    carried = [0, 0, 0]
+    for account in (Account.BANK, Account.CASH):
+        checks = [item for item in cash.accounts if item.account is account]
+        posted_cents, debit_cents, credit_cents = amounts[account]
+        opening_cents = sum(item.opening_cents for item in checks)
+        # This differs from the debits only by a cash entry that repeats the bank's opening balance.
+        received_cents = sum(item.closing_cents for item in checks) - opening_cents + credit_cents
+        carried[0] += posted_cents - opening_cents
+        carried[1] += debit_cents - received_cents
+        amounts[account] = [opening_cents, received_cents, credit_cents]
+    named = [(labels.ACCOUNTS[account], values) for account, values in amounts.items()]
+    rows: list[list[Cell]] = [
+        [name, *map(Cents, (opening, debit, credit, opening + debit - credit))]
+        for name, (opening, debit, credit) in (*named, (labels.CARRY_FORWARD, carried))
+        if opening or debit or credit
     ]
     header = (Message("Account"), labels.OPENING, labels.DEBIT, labels.CREDIT, labels.CLOSING)
     debit_cents = sum(row.debit_cents for row in result.balances)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal
@@ -12,7 +12,6 @@ from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.views.books.invoice_list import DocumentKind, kind_of
 from gridpact.community.views.books.records import sign_of
-from gridpact.community.views.books.year_end import sum_set_offs
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -82,6 +81,15 @@ class ProducerStatement:
     written_off_cents: int
     closing_cents: int
 
+    @property
+    def settlements(self) -> dict[LineKind, int]:
+        """The cents that have settled the credit notes, by kind. Payouts are always listed."""
+        cashless: dict[LineKind, int] = {
+            "set_off": self.set_off_cents,
+            "write_off": self.written_off_cents,
+        }
+        return {"payout": self.paid_cents} | {kind: n for kind, n in cashless.items() if n}
+
 
 def compute_account_statements(records: Records, year: int) -> dict[str, AccountStatement]:
     """Return every member's statement, by member id."""
@@ -91,7 +99,7 @@ def compute_account_statements(records: Records, year: int) -> dict[str, Account
 def compute_producer_statements(records: Records, year: int) -> list[ProducerStatement]:
     """Return the statements of members with credit notes, payouts or a balance from them."""
     references = {d.reference for _, _, d in records.documents.values() if d.kind == "self_billed"}
-    rows = sorted((*records.journal, *_list_set_offs(records, year)), key=lambda row: row.day)
+    rows = sorted((*records.journal, *_list_set_offs(records)), key=lambda row: row.day)
     rows = [row for row in rows if row.reference in references]
     credit_notes = defaultdict(list)
     for _, member, document in records.documents_of_year(year):
@@ -123,14 +131,11 @@ def compute_producer_statements(records: Records, year: int) -> list[ProducerSta
     return statements
 
 
-def _list_set_offs(records: Records, year: int) -> Iterator[JournalRow]:
-    """Yield the derived set-offs before a year, and their change in it, in the form of postings."""
-    before, change = sum_set_offs(records, year - 1), Counter(sum_set_offs(records, year))
-    change.subtract(before)
-    for posted, amounts in ((year - 1, before), (year, change)):
-        for name, cents in amounts.items():
-            day, member = date(posted, 12, 31), records.owners.get(name, "")
-            yield JournalRow(0, day, Account.SET_OFFS, Account.MEMBERS, cents, "", name, member, "")
+def _list_set_offs(records: Records) -> Iterator[JournalRow]:
+    """Yield the set-offs, which the journal lacks, in the form of postings."""
+    for reference, day, cents in records.settlements:
+        accounts, member = (Account.SET_OFFS, Account.MEMBERS), records.owners.get(reference, "")
+        yield JournalRow(0, day, *accounts, cents, "", reference, member, "")
 
 
 def _summarize(document: Document) -> CreditNote:
@@ -167,6 +172,11 @@ def _compute_statements(
         )
         for member, party in records.parties.items()
     }
+
+
+def classify_cashless(row: JournalRow) -> LineKind | None:
+    """Return the kind of a row that settles or opens an amount without money, if it is one."""
+    return "write_off" if row.change_of(Account.WRITE_OFFS) else _classify_transfer(row)
 
 
 def _classify_transfer(row: JournalRow) -> LineKind | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import csv
 import io
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
@@ -37,6 +37,8 @@ class Table:
     rows: Sequence[Sequence[Cell]]
     total: Sequence[Cell] = ()
     """A last row that is emphasized."""
+    subtotals: Sequence[int] = ()
+    """The indexes of the other rows that are emphasized."""
 
     @property
     def all_rows(self) -> list[Sequence[Cell]]:
@@ -55,7 +57,7 @@ def mark_rehearsal(table: Table) -> Table:
     """Add a last column, which stays with rows that are copied or imported into other books."""
     header = (*table.header, Message("Rehearsal", context="column"))
     rows = [(*row, REHEARSAL) for row in table.rows]
-    return Table(table.title, header, rows, table.total and (*table.total, REHEARSAL))
+    return replace(table, header=header, rows=rows, total=table.total and (*table.total, REHEARSAL))
 
 
 def format_cell(cell: Cell, translator: Translator, currency: str) -> str:

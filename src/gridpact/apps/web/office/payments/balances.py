@@ -26,7 +26,6 @@ from gridpact.community.actions.payments import (
     compute_item_digest,
 )
 from gridpact.community.payments.balances import describe_late_payment
-from gridpact.community.views.books.cash_flow import summarize_month
 from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
@@ -56,7 +55,7 @@ def show_payments(request: WebRequest) -> Response[str]:
             name: sum_by_reference(amount.due for amount in amounts if accepts(amount))
             for name, (_, accepts) in _FILTERS.items()
         },
-        balance_cents=summarize_month(finances.flows, context.today).closing_cents,
+        balance_cents=finances.summarize_month(context.today).closing_cents,
         tasks=list_tasks(context.community.read(), context.now),
     )
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.office.reports.energy import NAMED_MONTHS_MAX, name_months
 from gridpact.community.database.journal import Account
-from gridpact.community.views.books.cash_flow import BankMonth, shift_month, summarize_month
+from gridpact.community.views.books.cash_flow import BankMonth, shift_month
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -32,11 +32,13 @@ class BankSummary(NamedTuple):
     last_day: date
     """The end of the month, or today if that is earlier."""
     lines: list[tuple[Message, int]]
+    is_known: bool
+    """Whether the balances include the opening balance."""
 
 
 def summarize_bank_account(finances: Finances, day: date) -> BankSummary:
     """Return the bank account in the month of a day."""
-    month = summarize_month(finances.flows, day)
+    month = finances.summarize_month(day)
     lines = [
         (label, month.flows[key])
         for key, label in _LINES.items()
@@ -44,12 +46,13 @@ def summarize_bank_account(finances: Finances, day: date) -> BankSummary:
     ]
     if rest_cents := month.flows.total() - sum(cents for _, cents in lines):
         lines.append((Message("Not matched yet"), rest_cents))
-    return BankSummary(month, min(month.last_day, finances.today), lines)
+    last_day = min(month.last_day, finances.today)
+    return BankSummary(month, last_day, lines, finances.is_bank_balance_known)
 
 
 def list_months(finances: Finances, last: date, count: int = 6) -> list[BankMonth]:
     """Return the months up to that of a day, the oldest first."""
-    return [summarize_month(finances.flows, shift_month(last, n)) for n in range(1 - count, 1)]
+    return [finances.summarize_month(shift_month(last, n)) for n in range(1 - count, 1)]
 
 
 def plot_money(months: list[BankMonth], translator: Translator, currency: str) -> Plot | None:

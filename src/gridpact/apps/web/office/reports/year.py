@@ -13,13 +13,13 @@ from gridpact.apps.web.office.reports.energy import plot_energy
 from gridpact.apps.web.office.reports.money import list_months, plot_money
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.database.journal import Account
 from gridpact.community.database.year_lock import read_locked_year
 from gridpact.community.payments.balances import account_items
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books import labels
+from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.export import list_active_accounts
-from gridpact.community.views.books.reports import describe_result, name_kind
+from gridpact.community.views.books.reports import describe_year, name_kind
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.community.views.books.sales_letter import name_period
@@ -42,6 +42,7 @@ def show_year(request: WebRequest) -> Response[str]:
     year, translator, currency = read_year(request), context.translator, context.site.currency
     first, last = date(year, 1, 1), date(year, 12, 31)
     result = compute_result(finances.records, year)
+    cash = compute_cash_report(finances.office, finances.records, year)
     energy = sum_by_month(context.folder.history.sum_days(first, last))
     # Both charts and the table have the same months: from the first to the last with any data.
     active = [day.month for day in (*energy, *finances.flows) if day.year == year] or [1]
@@ -55,9 +56,8 @@ def show_year(request: WebRequest) -> Response[str]:
         is_over=year < context.today.year,
         is_locked=year <= read_locked_year(finances.office.folder),
         income_cents=sum(row.cents for row in result.rows if row.cents > 0),
-        closing={row.account: row.closing_cents for row in result.balances},
-        Account=Account,
-        tables=_attach_notes(describe_result(result, currency)),
+        cash=cash,
+        tables=_attach_notes(describe_year(cash, result, currency)),
         format_cell=lambda cell: format_cell(cell, translator, currency),
         months=months,
         money_plot=plot_money(months, translator, currency),
