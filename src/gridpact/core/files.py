@@ -6,7 +6,7 @@ import os
 import secrets
 import shutil
 import sys
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from glob import escape
 from itertools import chain, count
@@ -14,13 +14,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, StoreError
-from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from importlib.resources.abc import Traversable
-
-log = get_logger(__name__)
 
 OWNER_ONLY = 0o600
 PARTIAL, OLD, LOCK = ".partial", ".old", ".lock"
@@ -108,19 +105,8 @@ def write_atomically(path: Path, data: bytes | bytearray, mode: int = 0o666) -> 
 
 
 @contextmanager
-def written_aside(
-    target: Path, is_replaced: Callable[[Path], bool] | None = None
-) -> Iterator[Path]:
-    """Yield a temporary folder that replaces `target` if the block succeeds.
-
-    Leftovers of killed processes are removed first, and a folder that they were replacing is
-    restored.
-
-    Args:
-        target: folder to create or replace.
-        is_replaced: tells from its relative path whether an entry of the old folder is to go, with
-            all that it contains. The others are kept, and get a number if the new folder has their
-            name. Without this function, the whole old folder goes.
+def written_aside(target: Path) -> Iterator[Path]:
+    """Yield a temporary folder that replaces all of `target` if the block succeeds.
 
     Raises:
         InputError: `target` is given as `.` or `..`.
@@ -133,23 +119,35 @@ def written_aside(
         raise InputError([Problem(str(target), text)])
     if target.is_symlink():
         target = target.resolve()
+    with temporary_folder(target, target) as temporary:
+        yield temporary
+        _move_into_place(temporary, target, temporary.with_suffix(OLD))
+
+
+@contextmanager
+def temporary_folder(place: Path, target: Path) -> Iterator[Path]:
+    """Yield a hidden folder beside `place` for files that are meant for `target`, and delete it.
+
+    Leftovers of killed processes are removed first, and a folder that they were replacing is
+    restored.
+
+    Raises:
+        StoreError: the write failed.
+    """
     with ExitStack() as cleanup:
         try:
-            target.parent.mkdir(parents=True, exist_ok=True)
-            _remove_leftovers(target)
-            lock, descriptor = _create_lock(target)
+            place.parent.mkdir(parents=True, exist_ok=True)
+            _remove_leftovers(place)
+            lock, descriptor = _create_lock(place)
             temporary = lock.with_suffix(PARTIAL)
             cleanup.callback(lock.unlink, missing_ok=True)
             cleanup.callback(os.close, descriptor)
             cleanup.callback(shutil.rmtree, temporary, ignore_errors=True)
             temporary.mkdir()
         except OSError as error:
-            raise StoreError(f"{target.parent}: {error.strerror}; nothing was written") from error
+            raise StoreError(f"{place.parent}: {error.strerror}; nothing was written") from error
         try:
             yield temporary
-            if is_replaced is not None and target.is_dir():
-                _keep_entries(target, temporary, is_replaced)
-            _move_into_place(temporary, target, lock.with_suffix(OLD))
         except StoreError as error:
             text = str(error).replace(str(temporary), str(target))
             raise StoreError(f"{text}; nothing was written to {target}") from error
@@ -226,40 +224,6 @@ def _create_lock(target: Path) -> tuple[Path, int]:
         if take_lock(descriptor):
             return lock, descriptor
         os.close(descriptor)  # another process mistook it for a leftover and locked it first
-
-
-def _keep_entries(old: Path, new: Path, is_replaced: Callable[[Path], bool]) -> None:
-    """Add the entries of `old` that are not replaced to `new`."""
-
-    def keep(folder: Path) -> None:
-        for name in sorted(path.name for path in (old / folder).iterdir()):
-            source, copy = old / folder / name, new / folder / name
-            if is_replaced(folder / name):
-                continue
-            if source.is_dir() and not source.is_symlink():
-                if not copy.exists():
-                    copy.mkdir()
-                    shutil.copymode(source, copy)
-                keep(folder / name)
-                if any(source.iterdir()) and not any(copy.iterdir()):
-                    copy.rmdir()
-            else:
-                if copy.exists():
-                    taken = {
-                        path.name for path in (*copy.parent.iterdir(), *source.parent.iterdir())
-                    }
-                    copy = copy.with_name(free_name(name, taken))
-                    log.warning("renamed a file to keep it", file=str(source), to=copy.name)
-                # A moved file would be lost in a crash, after which `new` is deleted.
-                try:
-                    os.link(source, copy, follow_symlinks=False)
-                except (OSError, NotImplementedError):  # a file system without hard links
-                    shutil.copy2(source, copy, follow_symlinks=False)
-
-    try:
-        keep(Path())
-    except OSError as error:
-        raise StoreError(f"{old}: a file cannot be kept: {error}; move it elsewhere") from error
 
 
 def _move_into_place(aside: Path, target: Path, old: Path) -> None:

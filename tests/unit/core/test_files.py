@@ -146,25 +146,3 @@ def test_a_walk_skips_a_folder_that_is_deleted_meanwhile(tmp_path):
     (tmp_path / "scratch/c").unlink()
     (tmp_path / "scratch").rmdir()
     assert list(paths) == [tmp_path / "kept/b"]
-
-
-@pytest.mark.parametrize("has_hard_links", [True, False])
-def test_a_replaced_folder_keeps_the_other_entries(tmp_path, monkeypatch, has_hard_links):
-    def reject_link(*_, **__):
-        raise PermissionError
-
-    if not has_hard_links:
-        monkeypatch.setattr(os, "link", reject_link)
-    target = tmp_path / "out"
-    for name in ("own/a.tmp", "mixed/a.tmp", "mixed/mine", "rewritten", "rewritten-2"):
-        (target / name).parent.mkdir(parents=True, exist_ok=True)
-        (target / name).write_text(name)
-    (target / "empty").mkdir()
-    (target / "link").symlink_to(tmp_path)
-    with written_aside(target, lambda path: path.suffix == ".tmp") as aside:
-        (aside / "rewritten").write_text("new")
-    names = {"mixed", "empty", "link", "rewritten", "rewritten-2", "rewritten-3"}
-    assert {path.name for path in target.iterdir()} == names
-    assert (target / "rewritten-3").read_text() == "rewritten"
-    assert [path.read_text() for path in (target / "mixed").iterdir()] == ["mixed/mine"]
-    assert ((target / "rewritten").read_text(), (target / "link").readlink()) == ("new", tmp_path)

@@ -1,19 +1,19 @@
-"""Write a run's output folder atomically: ledger, reports and tables."""
+"""Write a run's output folder: ledger, reports and tables."""
 
 from __future__ import annotations
 
 import dataclasses
 import json
 import time
-from collections.abc import Callable
-from functools import cache, partial
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import polars as pl
 
-from gridpact.core.files import write_atomically, written_aside
+from gridpact.core.files import write_atomically
 from gridpact.core.model import RunResult, Scenario, SlotResult
-from gridpact.core.text.html_page import is_own_page
+from gridpact.core.output_files import is_unchanged, read_file_list, replace_output
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.launcher import NETWORK
 from gridpact.node.membership.settings import NODE
@@ -37,10 +37,8 @@ from gridpact.simulation.runner.trade_log import TradeLog
 MANIFEST = "run.json"
 LEDGER = "ledger"
 REPORT = "report.html"
-_OUTPUTS = {
-    *(MANIFEST, LEDGER, REPORT, "report.md", "bills.csv", "slots.csv", "bills.xlsx"),
-    *(f"tables/{table.name}.parquet" for table in TABLES),
-}
+COMMAND = "run"
+"""Name of a run in the list of output files."""
 
 Progress = Callable[[int, int, SlotResult], None]
 """Progress callback, called with (finished slots, total slots, the slot just settled)."""
@@ -60,8 +58,7 @@ def run_into_folder(
 
     Args:
         scenario: the scenario to run.
-        target: absent, empty, or the folder of an earlier run, which is replaced at the end. Files
-            that no run has written are kept.
+        target: the output folder, in which an earlier run is replaced at the end.
         progress: called after each slot.
         engine: the consensus engine that orders the transactions.
         validators: number of validators; None uses the default of `gridpact run`.
@@ -73,12 +70,11 @@ def run_into_folder(
 
     Raises:
         InputError: the scenario's data are invalid.
-        StoreError: writing failed; the previous contents of `target` are intact.
+        StoreError: writing failed.
     """
     began = time.perf_counter() if started is None else started
-    # The list is made at the end, when a folder that a killed run had moved is back in place.
-    outputs = cache(partial(list_outputs, target))
-    with written_aside(target, lambda path: path in outputs()) as aside:
+    folders, unlisted = (LEDGER, f"{NETWORK}/*"), _guess_outputs(target)
+    with replace_output(target, COMMAND, folders=folders, unlisted=unlisted) as aside:
         result = run_scenario(
             scenario,
             aside / LEDGER,
@@ -97,6 +93,8 @@ def run_into_folder(
 
 def is_run_folder(folder: Path) -> bool:
     """Return whether a folder has the summary of a run, and not just a file of that name."""
+    if MANIFEST in read_file_list(folder):
+        return True
     try:
         summary = json.loads((folder / MANIFEST).read_bytes())
     except (OSError, ValueError):
@@ -104,18 +102,28 @@ def is_run_folder(folder: Path) -> bool:
     return isinstance(summary, dict) and summary.keys() >= {"scenario", "traded_wh"}
 
 
-def list_outputs(folder: Path) -> set[Path]:
-    """Return the relative paths of the files and whole folders that a run has written."""
-    outputs = set(map(Path, _OUTPUTS))
+def list_outputs(folder: Path, participant: str) -> list[str]:
+    """Return the outputs from which to erase a participant, except those known to be changed."""
+    listed = read_file_list(folder)
+    if MANIFEST not in listed:
+        return [*_guess_outputs(folder), f"{MEMBERS}/{page_name(participant)}"]
+    return [
+        name
+        for name, output in listed.items()
+        if output.command == COMMAND and is_unchanged(folder, name, output)
+    ]
+
+
+def _guess_outputs(folder: Path) -> Iterator[str]:
+    """Yield the paths that a run of a release before 0.4 wrote without listing them."""
+    yield from (MANIFEST, LEDGER, REPORT, "report.md", "bills.csv", "slots.csv", "bills.xlsx")
+    yield from (f"tables/{table.name}.parquet" for table in TABLES)
     # Users keep their grid models in a folder of this name too.
     homes = (folder / NETWORK).glob(f"validator-*/{NODE}")
-    outputs.update(path.parent.relative_to(folder) for path in homes)
-    try:
+    yield from (f"{NETWORK}/{path.parent.name}" for path in homes)
+    with suppress(OSError, pl.exceptions.PolarsError):
         members = pl.read_parquet(folder / "tables/members.parquet", glob=False)["participant"]
-        pages = list(map(page_name, members))
-    except (OSError, pl.exceptions.PolarsError):
-        pages = [path.name for path in (folder / MEMBERS).glob("*.html") if is_own_page(path)]
-    return outputs | {Path(MEMBERS, name) for name in pages}
+        yield from (f"{MEMBERS}/{page_name(member)}" for member in members)
 
 
 @keep_ledgers_open()

@@ -16,6 +16,7 @@ from gridpact.apps.api.run_folder import LEDGER, run_into_folder
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import CertificatePolicy, RunResult, Scenario
 from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.output_files import is_unused
 from gridpact.core.registry import MARKETS, load
 from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.node.engine.identity import EMBEDDED
@@ -86,7 +87,7 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
     chosen, log = add_functions(chosen, rule, strategy, engine), TradeLog()
     if out is not None:
         target = Path(out)
-        if target.exists() and not (target.is_dir() and not any(target.iterdir())):
+        if not is_unused(target):
             raise InputError([Problem("out", f"{target} is not an empty folder; name another")])
         result, _ = run_into_folder(
             chosen, target, engine=engine, validators=validators, trade_log=log

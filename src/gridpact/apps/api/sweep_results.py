@@ -21,9 +21,8 @@ from gridpact.apps.api.sweep_warnings import (
     describe_violations,
     list_setting_warnings,
 )
-from gridpact.core.files import make_folder, write_atomically
-from gridpact.core.output_files import read_file_list, require_free, write_file_list
-from gridpact.core.text.html_page import require_own_page
+from gridpact.core.files import write_atomically
+from gridpact.core.output_files import replace_output
 from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
 from gridpact.simulation.comparison.statistics import (
     ALL_MEMBERS,
@@ -44,8 +43,6 @@ if TYPE_CHECKING:
 
 MARKET_FIELDS = ("market", "market.mechanism")
 PAGE = "index.html"
-FILE_LIST = ".gridpact-sweep"
-"""Lists the page and the tables. Other commands replace the files in their own list."""
 TABLES = ("members", "groups", "summary", "member_summary")
 COSTS = {"cost_mean_nano": "total_nano", "cost_without_market_mean_nano": "without_market_nano"}
 """Metrics of cost, each with the members' column whose negated mean it is."""
@@ -141,29 +138,14 @@ class SweepGains:
         """Write an offline page with charts and tables, and return its path.
 
         Raises:
-            InputError: the folder has another file with the page's name.
             StoreError: the page could not be written.
         """
         from gridpact.simulation.comparison.sweep_page import render_sweep
 
-        path = Path(folder) / PAGE
-        require_own_page(path)
-        make_folder(path.parent)
         page = render_sweep(self.summary, self.name, self.currency, self.warning)
-        write_atomically(path, page.encode(errors="replace"))
-        return path
-
-
-def reserve_names(folder: Path) -> None:
-    """List the page and the tables as a folder's output before they are first written.
-
-    Raises:
-        InputError: the folder has other files of these names.
-    """
-    if read_file_list(folder / FILE_LIST) is None:
-        names = [PAGE, *(f"{table}.parquet" for table in TABLES)]
-        require_free(folder / name for name in names)
-        write_file_list(folder / FILE_LIST, names)
+        with replace_output(Path(folder), "sweep page") as aside:
+            write_atomically(aside / PAGE, page.encode(errors="replace"))
+        return Path(folder) / PAGE
 
 
 def collect_gains(table: SweepTable, name: str, currency: str) -> SweepGains:
@@ -216,8 +198,9 @@ def write_gains(gains: SweepGains, folder: Path) -> None:
     Raises:
         StoreError: writing failed; the runs are intact.
     """
-    for name in TABLES:
-        write_table(folder / f"{name}.parquet", getattr(gains, name))
+    with replace_output(folder, "sweep") as aside:
+        for name in TABLES:
+            write_table(aside / f"{name}.parquet", getattr(gains, name))
     gains.write_page(folder)
 
 

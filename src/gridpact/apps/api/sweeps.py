@@ -19,7 +19,6 @@ from gridpact.apps.api.runs import study_scenario
 from gridpact.apps.api.sweep_results import (
     SweepGains,
     collect_gains,
-    reserve_names,
     write_gains,
 )
 from gridpact.apps.api.sweep_table import FILE, FinishedRun, SweepTable, lock_folder, tabulate_run
@@ -98,8 +97,7 @@ def sweep_gains(
     The arguments and errors are those of `sweep`. With `out`, the folder also receives each table
     of the result as a Parquet file, and a page with charts, `index.html`.
     """
-    runs = _run_sweep(scenario, vary, out, jobs, dask, progress, reserve_names)
-    with runs as (table, name, currency):
+    with _run_sweep(scenario, vary, out, jobs, dask, progress) as (table, name, currency):
         gains = collect_gains(table, name, currency)
         if out is not None:
             write_gains(gains, Path(out))
@@ -114,12 +112,8 @@ def _run_sweep(
     jobs: int,
     dask: str | None,
     progress: Callable[[int, int], None] | None,
-    prepare: Callable[[Path], None] = lambda _: None,
 ) -> Iterator[tuple[SweepTable, str, str]]:
-    """Finish all runs, and yield them with name and currency while the folder is locked.
-
-    `prepare` receives the folder after all checks, and before the first run.
-    """
+    """Finish all runs, and yield them with name and currency while the folder is locked."""
     if jobs != -1 and jobs < 1:
         raise InputError([Problem("jobs", f"{jobs} is not allowed; allowed: 1 or more, or -1")])
     grid = {field: _distinct(values) for field, values in vary.items()}
@@ -138,8 +132,6 @@ def _run_sweep(
         table = SweepTable(None if folder is None else folder / FILE, list(grid))
         missing = table.missing(variants)
         _require_same_inputs(file, content, table.list_other_runs(variants), out)
-        if folder is not None:
-            prepare(folder)
         problems: list[Problem] = []
         emit = progress or (lambda *_: None)
         emit(done := len(variants) - len(missing), len(variants))

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 import typer
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.output_files import replace_output
+from gridpact.core.output_files import list_unhashed, replace_output, require_output_folder
 
 
 def manual(
@@ -64,13 +64,9 @@ def _write_site(pages: Mapping[str, Path], cli: Any, folder: Path) -> None:
     """Write the site into a folder that is new, empty, or holds an earlier site."""
     from gridpact.apps.manual.site import site_of
 
-    files = site_of(pages, cli)
-    names = {path.name for path in folder.iterdir()} if folder.is_dir() else set()
     # Any website has an index.html, but hardly the manual's script.
-    if folder.is_file() or (names and "manual.js" not in names):
-        message = f"{folder} contains files that are not part of the manual; name another folder"
-        raise InputError([Problem("--site", message)])
-    with replace_output(folder) as aside:
-        for name, content in files.items():
+    require_output_folder(folder, {"manual.js"})
+    with replace_output(folder, "site", unlisted=list_unhashed(folder)) as aside:
+        for name, content in site_of(pages, cli).items():
             (aside / name).write_bytes(content)
     typer.echo(f"open {folder / 'index.html'}")

@@ -27,12 +27,9 @@ NAMES_MAX = 5
 SUMMARY_FILE = Message("who-gained", context="file name")
 
 
-def is_summary(path: Path) -> bool:
-    """Return whether a file has the name of a preview's page or of one of its tables."""
-    stems = {id_of(SUMMARY_FILE.translate(language)) for language in list_languages()}
-    return str(path) == DIFFERENCES or (
-        str(path.with_suffix("")) in stems and path.suffix in {".html", ".csv"}
-    )
+def list_page_names() -> list[str]:
+    """Return the name of a preview's page in each language."""
+    return [f"{id_of(SUMMARY_FILE.translate(language))}.html" for language in list_languages()]
 
 
 def write_pages(

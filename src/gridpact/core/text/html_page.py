@@ -4,28 +4,11 @@ from __future__ import annotations
 
 import base64
 import hashlib
-import re
 from collections.abc import Sequence
 from importlib.resources import files
-from pathlib import Path
 
-from gridpact.core.output_files import has_signature, require_free
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
-
-_POLICY_END = "img-src data: blob:; base-uri 'none'; form-action 'none'"
-_SIGNATURE = re.compile(re.escape(_POLICY_END.encode()))
-"""The pages of all releases have this text, which tells them from a user's own."""
-
-
-def is_own_page(path: Path) -> bool:
-    """Return whether a file is a page that gridpact has written, or a copy of one."""
-    return has_signature(path, _SIGNATURE)
-
-
-def require_own_page(path: Path) -> None:
-    """Raise InputError if a file exists and is not a page that gridpact has written."""
-    require_free([path], _SIGNATURE)
 
 
 def still_document(title: str, body: Html, language: str = "en") -> str:
@@ -40,7 +23,10 @@ def build_page(
     """Assemble head and body, with a content security policy that allows only these scripts."""
     allowed = " ".join(f"'sha256-{_sha256_base64(script)}'" for script in scripts) or "'none'"
     # Plotly needs inline styles, and image export needs data and blob URLs.
-    policy = f"default-src 'none'; script-src {allowed}; style-src 'unsafe-inline'; {_POLICY_END}"
+    policy = (
+        f"default-src 'none'; script-src {allowed}; style-src 'unsafe-inline'; "
+        "img-src data: blob:; base-uri 'none'; form-action 'none'"
+    )
     head = joined(
         Html('<meta charset="utf-8">'),
         Html(f'<meta http-equiv="Content-Security-Policy" content="{policy}">'),

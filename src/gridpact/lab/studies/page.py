@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,9 +11,8 @@ from textwrap import fill
 
 from msgspec.json import decode, encode
 
-from gridpact.core.files import make_folder, write_atomically
-from gridpact.core.output_files import require_free
-from gridpact.core.text.html_page import require_own_page
+from gridpact.core.files import write_atomically
+from gridpact.core.output_files import replace_output
 from gridpact.core.text.markup import Html, joined, tag, text_of
 from gridpact.lab.studies.plots import Plot
 from gridpact.simulation.reports.page.document import document
@@ -177,18 +175,12 @@ class Study:
         """Write the page and the data, and return the path of the page.
 
         Raises:
-            InputError: the folder has other files of these names.
             StoreError: the folder or a file could not be written.
         """
-        data = self.json
-        require_own_page(folder / PAGE)
-        if not (folder / PAGE).exists():  # Then only its first key shows where a file comes from.
-            first_key = re.compile(re.escape(encode(next(iter(data), ""))))
-            require_free([folder / self.numbers_file], first_key)
-        make_folder(folder)
-        text = json.dumps(data, indent=1, allow_nan=False)
-        write_atomically(folder / self.numbers_file, f"{text}\n".encode())
-        write_atomically(folder / PAGE, self.html.encode())
+        text = json.dumps(self.json, indent=1, allow_nan=False)
+        with replace_output(folder, f"study {self.name}") as aside:
+            write_atomically(aside / self.numbers_file, f"{text}\n".encode())
+            write_atomically(aside / PAGE, self.html.encode())
         for name, page in self.pages.items():
             page.write(folder / name)
         return folder / PAGE

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from gridpact.core.files import make_folder, write_atomically
-from gridpact.core.text.html_page import require_own_page
+from gridpact.core.files import write_atomically
+from gridpact.core.output_files import replace_output
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.comparison.metrics import Comparison
 from gridpact.simulation.comparison.plots import gains_figure, import_figure, traded_figure
@@ -29,14 +29,12 @@ def write_comparison(comparison: Comparison, folder: Path) -> Path:
     """Write the page and its JSON data, and return the path of the page.
 
     Raises:
-        InputError: the folder has another file with the page's name.
         StoreError: the write failed.
     """
-    require_own_page(folder / PAGE)
-    make_folder(folder)
     numbers = json.dumps(comparison_json(comparison), indent=2)
-    write_atomically(folder / NUMBERS, f"{numbers}\n".encode())
-    write_atomically(folder / PAGE, comparison_page(comparison).encode(errors="replace"))
+    with replace_output(folder, "comparison") as aside:
+        write_atomically(aside / NUMBERS, f"{numbers}\n".encode())
+        write_atomically(aside / PAGE, comparison_page(comparison).encode(errors="replace"))
     return folder / PAGE
 
 

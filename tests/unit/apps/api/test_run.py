@@ -13,6 +13,7 @@ import pytest
 
 import gridpact
 from gridpact.core.errors import InputError
+from gridpact.core.output_files import FILE_LIST
 from gridpact.simulation.scenario import load_scenario
 
 VILLAGE = Path(gridpact.__file__).parent / "data" / "templates" / "village" / "scenario.toml"
@@ -90,7 +91,7 @@ def test_out_has_all_files_and_stays(tmp_path: Path) -> None:
     names = {path.name for path in (tmp_path / "run").iterdir()}
     assert names == {
         *("ledger", "tables", "report.html", "report.md", "bills.csv", "slots.csv", "run.json"),
-        *("members", "bills.xlsx"),
+        *("members", "bills.xlsx", FILE_LIST),
     }
     summary = json.loads((tmp_path / "run" / "run.json").read_text())
     assert summary["ledger"]["record_hash"] == finished.manifest.record_hash

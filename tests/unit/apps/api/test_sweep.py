@@ -96,17 +96,11 @@ def test_an_interrupted_sweep_runs_only_what_is_missing(scenario, table, tmp_pat
 def test_a_sweep_overwrites_only_its_own_files(scenario, tmp_path, name):
     (out := tmp_path / "out").mkdir()
     (out / name).write_text("mine")
-    for _ in ("without runs", "with runs"):
-        with pytest.raises(InputError):
-            gridpact.sweep_gains(scenario, {"seed": [1]}, out=out, jobs=1)
-        gridpact.sweep(scenario, {"seed": [1]}, out=out, jobs=1)
-    assert (out / name).read_text() == "mine"
-    (out / name).unlink()
     for _ in ("first", "again"):
-        gains = gridpact.sweep_gains(scenario, {"seed": [1]}, out=out, jobs=1)
-    (tmp_path / "index.html").write_text("mine")
-    with pytest.raises(InputError):
-        gains.write_page(tmp_path)
+        gridpact.sweep_gains(scenario, {"seed": [1]}, out=out, jobs=1)
+    assert [path.read_text() for path in (out / "kept").iterdir()] == ["mine"]
+    assert (out / name).read_bytes() != b"mine"
+    assert not list(out.glob("*-2.*"))
 
 
 @pytest.mark.parametrize("as_value", [str, lambda name: [name]])

@@ -140,7 +140,8 @@ def test_one_command_writes_the_year_and_keeps_text_as_text(community, tmp_path)
     (out / FILE_LIST).unlink()  # as in the books of earlier releases
     assert community.json("books", 2025, "--out", out)["files"] == files
     assert signed.read_text() == "mine"
-    assert len(list(out.rglob("*.*"))) == len(files) + 2  # with the signed copy and the list
+    current = [path for path in out.rglob("*.*") if out / "kept" not in path.parents]
+    assert len(current) == len(files) + 2  # with the signed copy and the list
     (out / "accounts/notes.pdf").write_text("mine")
     (out / "books.xlsx").unlink()
     assert community.json("books", 2025, "--out", out)["files"] == files

@@ -81,11 +81,6 @@ def study(
         raise InputError([Problem(f"study {name}", "does not average over seeds; omit --seeds")])
     if day is not None and name != "microgrids":
         raise InputError([Problem(f"study {name}", "uses fixed data; omit --day")])
-    if out is not None:
-        from gridpact.core.text.html_page import require_own_page
-        from gridpact.lab.studies.page import PAGE
-
-        require_own_page(out / PAGE)  # A study can take minutes.
     chosen: dict[str, Any] = {"seeds": seeds, "day": day}
     options = {option: value for option, value in chosen.items() if value is not None}
     with progress_bar("studying", quiet=as_json) as progress:

@@ -35,12 +35,14 @@ def export(
     """
     from gridpact.community.views.books.accountant.export import export_bookings
     from gridpact.community.views.books.records import read_records
-    from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+    from gridpact.core.files import OWNER_ONLY, write_atomically
+    from gridpact.core.output_files import replace_output
 
     office = open_office(folder)
     file = export_bookings(office, read_records(office), program, period)
-    make_folder(out)
-    write_atomically(path := out / file.name, file.content, OWNER_ONLY)
+    with replace_output(out, file.name) as aside:  # The files of other periods stay.
+        write_atomically(aside / file.name, file.content, OWNER_ONLY)
+    path = out / file.name
     if as_json:
         findings = [finding.to_json() for finding in file.findings]
         print_json({"file": str(path), "bookings": file.bookings, "findings": findings})

@@ -15,7 +15,7 @@ from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.output_files import FILE_LIST, read_file_list, replace_output
+from gridpact.core.output_files import list_unhashed, replace_output, require_output_folder
 from gridpact.core.text.translation import list_languages
 from gridpact.core.units import MICRO_PER_CENT
 
@@ -82,9 +82,10 @@ def try_(
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.periods.billing import Prices
     from gridpact.community.views.preview import preview
-    from gridpact.community.views.preview_pages import is_summary, write_pages
+    from gridpact.community.views.preview_pages import list_page_names, write_pages
 
-    _check(out)
+    # PDFs or a table without the preview's page could be anybody's.
+    require_output_folder(out, *({page} for page in list_page_names()))
     zone_from(time_zone)
     profile = read_profile(tax_profile) if tax_profile else get_shipped_profile("AT")
     parts = (text.rpartition("=") for text in price or ())
@@ -110,7 +111,7 @@ def try_(
     )
     result = read_with_questions(lambda keys: read(form=keys), profile_keys(settings or []))
     with (
-        replace_output(out, is_summary) as aside,
+        replace_output(out, "preview", unlisted=list_unhashed(out)) as aside,
         progress_bar("writing pages", quiet=as_json) as show,
     ):
         names = write_pages(result, aside, show)
@@ -141,19 +142,6 @@ def _fee(text: str, profile: TaxProfile) -> int:
         message = f"{text!r} is not a valid fee; allowed: {allowed}"
         raise InputError([Problem("--fee", message)])
     return cents * MICRO_PER_CENT
-
-
-def _check(out: Path) -> None:
-    """Reject an output folder that has files, but no earlier preview."""
-    from gridpact.community.views.preview_pages import is_summary
-
-    names = {path.name for path in out.iterdir()} if out.is_dir() else set()
-    paths = map(Path, read_file_list(out / FILE_LIST) or names)
-    # PDFs or a table without the preview's page could be anybody's.
-    is_earlier = any(is_summary(path) and path.suffix == ".html" for path in paths)
-    if out.is_file() or (names and not is_earlier):
-        message = f"{out} contains files that are not from an earlier preview; name another folder"
-        raise InputError([Problem("--out", message)])
 
 
 def _print(result: Preview, out: Path, names: list[str]) -> None:

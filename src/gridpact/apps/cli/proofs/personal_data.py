@@ -87,7 +87,9 @@ def forget(
         typer.echo(f"kept     {year}: {shown}; totals that must be retained by law")
     copies, own = find_copies(folder, participant)
     for path in copies:
-        action = remove_from(path, participant) if delete else "still names the participant:"
+        action = (
+            remove_from(folder, path, participant) if delete else "still names the participant:"
+        )
         typer.echo(f"{action} {path}")
     for path in own:
         typer.echo(f"check your own file, which may name the participant: {path}")

@@ -19,20 +19,19 @@ def find_copies(folder: Path, participant: str) -> tuple[list[Path], list[Path]]
         participant: the participant's id.
 
     Returns:
-        The run's outputs with the participant's exports, and the user's own files. Those may exist
-        nowhere else, as a scenario or meter data, and count too if they cannot be read.
+        The run's outputs with the participant's exports, and the files that the user has added or
+        changed. Those may exist nowhere else, and count too if they cannot be read.
 
     Raises:
         StoreError: an output cannot be read.
     """
     from gridpact.apps.api.run_folder import MANIFEST, list_outputs
     from gridpact.simulation.reports.erasure import file_names, may_name
-    from gridpact.simulation.reports.member.page import FOLDER, page_name
 
     home = folder.resolve().parent
     if not (home / MANIFEST).is_file():
         return [], []
-    outputs = {home / path for path in (*list_outputs(home), Path(FOLDER, page_name(participant)))}
+    outputs = {home / path for path in list_outputs(home, participant)}
     copies, own = [], []
     for path in sorted(home.rglob("*")):
         if not path.is_file() or path.is_relative_to(folder.resolve()):
@@ -56,22 +55,32 @@ def _is_export(path: Path, participant: str) -> bool:
     return is_export and content.get("participant") == participant
 
 
-def remove_from(path: Path, participant: str) -> str:
+def remove_from(folder: Path, path: Path, participant: str) -> str:
     """Rewrite a file without a participant's data, or delete it if it cannot be rewritten.
+
+    Args:
+        folder: the ledger folder.
+        path: one of the copies that `find_copies` has returned.
+        participant: the participant's id.
 
     Returns:
         A description of the action taken.
 
     Raises:
-        StoreError: writing failed; the file is unchanged.
+        StoreError: writing failed.
     """
+    from gridpact.apps.api.run_folder import COMMAND
+    from gridpact.core.output_files import read_file_list, record_outputs
     from gridpact.simulation.reports.erasure import write_without
 
-    if write_without(path, participant):
-        return "rewritten without the participant:"
-    try:
-        path.unlink()
-        sync_folder(path.parent)
-    except OSError as error:
-        raise StoreError(f"{path}: cannot be deleted: {error.strerror}") from error
-    return "deleted:"
+    if not (is_rewritten := write_without(path, participant)):
+        try:
+            path.unlink()
+            sync_folder(path.parent)
+        except OSError as error:
+            raise StoreError(f"{path}: cannot be deleted: {error.strerror}") from error
+    # The next erasure would otherwise take this change for the user's.
+    home = folder.resolve().parent
+    if outputs := {home / name for name in read_file_list(home)} & {path, *path.parents}:
+        record_outputs(home, COMMAND, outputs)
+    return "rewritten without the participant:" if is_rewritten else "deleted:"

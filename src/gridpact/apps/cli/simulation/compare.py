@@ -10,7 +10,7 @@ import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.output_files import require_output_folder
 
 compare = typer.Typer(
     name="compare",
@@ -54,7 +54,7 @@ def markets(
     from gridpact.simulation.comparison.terminal import ComparisonTable
 
     if out is not None:
-        _check_free(out, NUMBERS)
+        require_output_folder(out, {NUMBERS})
     names = [name.strip() for text in market or () for name in text.split(",")]
     with progress_bar("trading", quiet=as_json) as progress:
         result = compare_markets(scenario, progress, markets=names)
@@ -79,7 +79,7 @@ def consensus(
     from gridpact.lab.studies.protocols import comparison
 
     if out is not None:
-        _check_free(out, comparison.NUMBERS)
+        require_output_folder(out, {comparison.NUMBERS})
     with progress_bar("simulating", quiet=as_json) as progress:
         result = comparison.compare_protocols(progress=progress)
     page = None if out is None else result.write(out)
@@ -90,11 +90,3 @@ def consensus(
         typer.echo(f"{table.title}\n\n{table.text}\n\n{fill(table.words, WIDTH)}\n")
     if page is not None:
         typer.echo(f"Open the page: {page}")
-
-
-def _check_free(out: Path, numbers: str) -> None:
-    """Reject an output folder that holds anything but an earlier comparison, before running."""
-    if not out.exists() or (out / numbers).is_file():
-        return
-    if not out.is_dir() or any(out.iterdir()):
-        raise InputError([Problem("--out", f"{out} is not an empty folder; name another")])

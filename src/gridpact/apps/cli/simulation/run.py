@@ -118,12 +118,11 @@ def _check_engine(engine: str, validators: int | None) -> list[Problem]:
 def _choose_folder(out: Path | None, name: str, replace: bool) -> Path:
     """Return the output folder: a new one, an empty one, or an earlier run to replace."""
     from gridpact.apps.api.run_folder import is_run_folder
+    from gridpact.core.output_files import is_unused
 
     if out is None:
         return choose_numbered_folder(name)
-    if not out.exists() or (out.is_dir() and not any(out.iterdir())):
-        return out
-    if replace and is_run_folder(out):
+    if is_unused(out) or (replace and is_run_folder(out)):
         return out
     remedy = "name another, or add --replace" if is_run_folder(out) else "name another"
     raise InputError([Problem("--out", f"{out} is not empty; {remedy}")])

@@ -15,7 +15,7 @@ import typer
 
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import GridpactError, InputError, Problem
-from gridpact.core.files import written_aside
+from gridpact.core.output_files import record_outputs, replace_output, require_output_folder
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -27,6 +27,8 @@ if TYPE_CHECKING:
     from gridpact.node.rpc import NodeStatus
     from gridpact.simulation.outsourcing.jobs import OutsourcedRun
 
+COMMAND = "devnet"
+"""Name of a test network in the list of output files."""
 TRACE = "trace"
 """Folder for the output of carbon tracing, beside the chains."""
 REFRESH_S = 2.0
@@ -81,13 +83,16 @@ def chains_of(
             raise InputError([Problem("--trade", text)])
         return existing
     if existing is None:
-        return make_communities(out, engine or SLAVE_ENGINE, validators, count, scenario)
-    # A folder of this name without the encrypted packages of a tracing job is the user's.
-    replaced = {out / TRACE} if any((out / TRACE).glob("*/*.box")) else set()
-    for network in existing.networks.values():
-        require_test_network(network)
-        replaced.update(network.homes.values())
-    with written_aside(out, lambda path: out / path in replaced) as aside:
+        require_output_folder(out)
+    else:
+        # A folder of this name without the encrypted packages of a tracing job is the user's.
+        replaced = {out / TRACE} if any((out / TRACE).glob("*/*.box")) else set()
+        for network in existing.networks.values():
+            require_test_network(network)
+            replaced.update(network.homes.values())
+        # A running validator changes its folder, which would then be kept.
+        record_outputs(out, COMMAND, replaced)
+    with replace_output(out, COMMAND, folders=["*/*"]) as aside:
         made = make_communities(aside, engine or SLAVE_ENGINE, validators, count, scenario)
     slaves = {name: find_network(out / name) for name in made.slaves}
     return Communities(out, find_network(out / MASTER), slaves)

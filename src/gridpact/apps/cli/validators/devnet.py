@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.output import print_json
-from gridpact.apps.cli.validators.chains import chains_of, run_chains, run_networks
+from gridpact.apps.cli.validators.chains import COMMAND, chains_of, run_chains, run_networks
 from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES, REPLICA_ENGINES
 from gridpact.core.errors import GridpactError, InputError, Problem, install
-from gridpact.core.files import written_aside
+from gridpact.core.output_files import is_unused, record_outputs, replace_output
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -97,7 +97,7 @@ def devnet(
         run_chains(communities, seconds, scenario, quiet=as_json)
         return
     # Refuses a folder of anything else, so that --replace never deletes one.
-    existing = find_network(out) if out.exists() and any(out.iterdir()) else None
+    existing = None if is_unused(out) else find_network(out)
     network = None if replace else existing
     problems = _check_options(engine, validators, seconds)
     if trade is not None:
@@ -115,11 +115,12 @@ def devnet(
         problems.append(Problem("--trace", text))
     if problems:
         raise InputError(problems)
-    if existing is None:
-        network = load_network(out, chosen, validators, trace=trace)
-    elif network is None:
-        require_test_network(existing)
-        with written_aside(out, lambda path: str(path) in existing.homes) as aside:
+    if network is None:
+        if existing is not None:
+            require_test_network(existing)
+            # A running validator changes its folder, which would then be kept.
+            record_outputs(out, COMMAND, existing.homes.values())
+        with replace_output(out, COMMAND, folders=["*"]) as aside:
             load_network(aside, chosen, validators, trace=trace)
         network = find_network(out)
     _note_unused_scores(network.engine)

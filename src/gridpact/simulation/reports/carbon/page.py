@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.files import make_folder, write_atomically
+from gridpact.core.files import write_atomically
 from gridpact.core.model.carbon import LoadKind, SourceKind
-from gridpact.core.text.html_page import require_own_page
+from gridpact.core.output_files import replace_output
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.carbon.checks import start_text
@@ -164,10 +164,8 @@ def write_carbon_page(folder: Path, record: CarbonRecord) -> Path:
     """Write the page into a folder, creating the folder if needed.
 
     Raises:
-        InputError: the folder has another file with the page's name.
         StoreError: the write failed.
     """
-    require_own_page(folder / PAGE)
     series = record.figures()
     snapshot = record.one
     single = [] if snapshot is None else [map_figure(snapshot.high), sankey_figure(snapshot.high)]
@@ -203,10 +201,9 @@ def write_carbon_page(folder: Path, record: CarbonRecord) -> Path:
         tag("header", tag("h1", "Carbon in the network")),
         tag("main", *(_section(*texts[figure.name], figure) for figure in figures)),
     )
-    make_folder(folder)
-    path = folder / PAGE
-    write_atomically(path, document("Carbon in the network", body, figures).encode())
-    return path
+    with replace_output(folder, "carbon page") as aside:
+        write_atomically(aside / PAGE, document("Carbon in the network", body, figures).encode())
+    return folder / PAGE
 
 
 def _section(heading: str, text: str, figure: Figure) -> Html:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
@@ -13,7 +12,7 @@ import numpy as np
 
 from gridpact.core.errors import StoreError
 from gridpact.core.model.carbon import LoadKind, SolvedFlow, SourceKind, Trace
-from gridpact.core.output_files import require_free
+from gridpact.core.output_files import replace_output, require_output_folder
 from gridpact.core.spreadsheets import FORMULA, NUMBER
 from gridpact.energy.carbon.series import StoreStates, TracedPart, gains_power
 
@@ -26,8 +25,6 @@ if TYPE_CHECKING:
 Arrays = TypeVar("Arrays", Trace, SolvedFlow, StoreStates)
 NAMES = ("snapshots", "buses", "sources", "loads", "branches", "stores")
 """Names of all tables; `stores` is empty if there is no storage."""
-_HEADER = re.compile(rb"^\W*snapshot\W+start_utc")
-"""Start of every table, also after a spreadsheet has saved it with other separators."""
 MICROSECONDS = 1_000_000
 PLACES = {"generated": SourceKind.GENERATION, "imported": SourceKind.IMPORT}
 """Inflows by source kind; storage is counted separately, as charging minus discharging."""
@@ -215,29 +212,20 @@ def carbon_files(folder: Path, *, stores: bool) -> Iterator[CarbonFiles]:
     leaves them unchanged. The storage table is written only if `stores` is true.
 
     Raises:
-        InputError: the folder has other files of these names.
+        InputError: the folder has the tables of a network.
         StoreError: the write failed.
     """
     names = [name for name in NAMES if name != "stores" or stores]
     # The tables of a network, from which the series may come, have the same names.
-    require_free((folder / f"{name}.csv" for name in names), _HEADER)
-    temporary = {name: folder / f".{name}.csv.partial" for name in names}
-    files: dict[str, BinaryIO] = {}
+    if any((folder / f"{name}.csv").exists() for name in names):
+        require_output_folder(folder, {"sources.csv", "branches.csv"})
     try:
-        folder.mkdir(parents=True, exist_ok=True)
-        for name, path in temporary.items():
-            files[name] = path.open("wb")
-        yield CarbonFiles(files)
-        for name, path in temporary.items():
-            files[name].close()
-            path.replace(folder / f"{name}.csv")
+        with replace_output(folder, "carbon tables") as aside, ExitStack() as files:
+            paths = {name: aside / f"{name}.csv" for name in names}
+            yield CarbonFiles({name: files.enter_context(paths[name].open("wb")) for name in names})
     except OSError as error:
         message = (
             f"cannot be written: {error.strerror}; choose a folder that is writable and has free "
             "space"
         )
         raise StoreError(f"{folder}: {message}") from error
-    finally:
-        for name, file in files.items():
-            file.close()
-            temporary[name].unlink(missing_ok=True)

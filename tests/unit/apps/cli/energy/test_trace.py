@@ -139,8 +139,14 @@ def test_only_earlier_results_are_overwritten(tmp_path: Path, option: str, name:
     command = ("trace", lines(tmp_path, charge_cycle()), option, tmp_path)
     assert [call(*command).code for _ in range(2)] == [0, 0]
     (tmp_path / name).write_text("mine")
-    assert call(*command).code == 2
-    assert (tmp_path / name).read_text() == "mine"
+    assert call(*command).code == 0
+    assert [path.read_text() for path in tmp_path.glob("*-2.*")] == ["mine"]
+
+
+def test_the_tables_of_a_network_are_not_replaced(tmp_path: Path) -> None:
+    (tmp_path / "loads.csv").write_text("mine")
+    assert call("trace", lines(tmp_path, charge_cycle()), "--out", tmp_path).code == 2
+    assert (tmp_path / "loads.csv").read_text() == "mine"
 
 
 def test_a_series_with_a_store(tmp_path: Path) -> None:
@@ -235,4 +241,4 @@ def test_a_store_without_energy_is_named_with_its_snapshot(tmp_path: Path) -> No
     done = call("trace", lines(tmp_path, rows), "--out", tmp_path / "out")
     assert done.code == 2
     assert "snapshot 1 (2024-06-01T12:30:00Z): store battery: discharges 1 MW, but" in done.err
-    assert list((tmp_path / "out").iterdir()) == []
+    assert not list(tmp_path.glob("*out*"))

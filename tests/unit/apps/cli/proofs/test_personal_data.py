@@ -11,6 +11,8 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.node.written_ledger import SEED, written_day
 from xlsxwriter import Workbook
 
+from gridpact.core.output_files import record_outputs
+
 
 @pytest.fixture(scope="module")
 def finished(tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -104,6 +106,16 @@ def test_the_users_own_files_in_a_run_are_only_listed(home: Path) -> None:
     assert all(str(home / name) in done.out for name in own)
     assert not (home / "members/ann.html").exists()
     assert "bob.txt" not in done.out
+
+
+def test_an_output_is_erased_from_again_unless_the_user_has_edited_it(home: Path) -> None:
+    record_outputs(home, "run", list(home.iterdir()))
+    (home / "report.html").write_text("my notes on ann and bob")
+    for member in ("ann", "bob"):
+        done = call("forget", member, home, "--seed", SEED, "--delete-copies")
+        assert (done.code, str(home / "report.html") in done.out) == (0, True)
+    assert (home / "bills.csv").read_text() == "participant,total\n"
+    assert (home / "report.html").read_text() == "my notes on ann and bob"
 
 
 def test_files_outside_a_run_are_left_alone(home: Path, tmp_path: Path) -> None:

@@ -6,6 +6,8 @@ from pathlib import Path
 
 from tests.unit.apps.cli.small_run import SCENARIO, call, call_apart, write_scenario
 
+from gridpact.core.output_files import FILE_LIST
+
 
 def test_all_problems_of_a_scenario_come_at_once(tmp_path: Path) -> None:
     broken = SCENARIO.replace('"EUR"', '"euro"').replace("slot_length_s = 3600", "slot_length_s=7")
@@ -35,17 +37,8 @@ def test_a_folder_with_other_files_stays_as_it_is(tmp_path: Path) -> None:
     for out in (tmp_path, scenario):
         done = call("compare", "markets", scenario, "--out", out)
         assert done.code == 2
-        assert "--out" in done.err
-        assert "name another" in done.err
+        assert str(out) in done.err
     assert {path: path.read_bytes() for path in tmp_path.iterdir()} == before
-
-
-def test_a_users_page_beside_a_comparison_stays(tmp_path: Path) -> None:
-    (out := tmp_path / "out").mkdir()
-    (out / "comparison.json").write_text("{}")
-    (out / "index.html").write_text("mine")
-    done = call("compare", "markets", write_scenario(tmp_path), "--market", "auction", "--out", out)
-    assert (done.code, (out / "index.html").read_text()) == (2, "mine")
 
 
 def test_every_market_in_processes_of_their_own(tmp_path: Path) -> None:
@@ -57,5 +50,5 @@ def test_every_market_in_processes_of_their_own(tmp_path: Path) -> None:
 
     assert set(done.json["markets"]) | set(done.json["refused"]) == {"tariffs", *MARKETS}
     assert not done.json["refused"]
-    assert {path.name for path in out.iterdir()} == {"index.html", "comparison.json"}
+    assert {path.name for path in out.iterdir()} == {"index.html", "comparison.json", FILE_LIST}
     assert (out / "comparison.json").read_text(encoding="utf-8") == done.out

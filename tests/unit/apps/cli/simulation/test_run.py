@@ -9,6 +9,8 @@ import polars as pl
 import pytest
 from tests.unit.apps.cli.small_run import SCENARIO, Run, call, write_scenario
 
+from gridpact.core.output_files import FILE_LIST
+
 KEYS = {
     *("scenario", "market", "engine", "days", "slots", "participants", "orders", "trades"),
     *("traded_wh", "seller_gain_pct", "buyer_saving_pct", "energy_residual_wh"),
@@ -36,7 +38,7 @@ def test_the_folder_is_complete_and_describes_itself(finished_run: Run) -> None:
     names = {path.name for path in finished_run.folder.iterdir()}
     assert names == {
         *("ledger", "tables", "report.html", "report.md", "bills.csv", "slots.csv", "run.json"),
-        *("members", "bills.xlsx"),
+        *("members", "bills.xlsx", FILE_LIST),
     }
     assert json.loads((finished_run.folder / "run.json").read_text()) == finished_run.summary
     assert Path(finished_run.summary["report"]).is_file()
@@ -117,7 +119,10 @@ def test_an_earlier_run_is_replaced_only_when_asked(finished_run: Run, tmp_path:
     assert refused.code == 2
     assert "--replace" in refused.err
     assert (out / "run.json").read_bytes() == first
+    before = set(out.rglob("*"))
+    assert call("ledger", "audit", out).code == 0  # Reading a ledger does not change it.
     assert call("run", finished_run.scenario, "--out", out, "--seed", 9, "--replace").code == 0
+    assert set(out.rglob("*")) == before
     assert (
         json.loads((out / "run.json").read_text())["market_state_root"]
         != (finished_run.summary["market_state_root"])
@@ -130,28 +135,32 @@ def test_replacing_a_run_keeps_the_users_files(finished_run: Run, tmp_path: Path
     assert call("run", finished_run.scenario, "--out", out).code == 0
     kept = ("notes.txt", "tables/mine.parquet", "network/lines.csv", "sweep/1/run.json")
     kept += ("members/notes.html", "network/validator-notes/todo.txt")
-    outdated = ("network/validator-1/node.json", "ledger/old")
-    for name in (*kept, *outdated):
+    for name in (*kept, "bills.csv", "ledger/notes.txt"):
         (out / name).parent.mkdir(parents=True, exist_ok=True)
         (out / name).write_text(name)
     link.symlink_to(out)
     assert call("run", finished_run.scenario, "--out", link, "--seed", 9, "--replace").code == 0
     assert tuple((out / name).read_text() for name in kept) == kept
-    assert not any((out / name).exists() for name in outdated)
+    assert (out / "bills-2.csv").read_text() == "bills.csv"
+    assert (out / "kept/ledger/notes.txt").exists()
+    for ledger in ("ledger", "kept/ledger"):
+        assert call("ledger", "audit", out / ledger).code == 0
     assert sorted(tmp_path.iterdir()) == [link, out]
     assert link.is_symlink()
 
 
-@pytest.mark.parametrize("has_table", [True, False])
-def test_replacing_a_run_removes_former_members_pages(finished_run, tmp_path, has_table) -> None:
+@pytest.mark.parametrize("has_list", [True, False])
+def test_replacing_a_run_removes_former_members_pages(finished_run, tmp_path, has_list) -> None:
     out = tmp_path / "out"
     assert call("run", "--engine", "memory", "--out", out).code == 0
     (out / "members/notes.html").write_text("mine")
-    if not has_table:
-        (out / "tables/members.parquet").unlink()
+    pages = len(list((out / "members").iterdir())) - 1
+    if not has_list:
+        (out / FILE_LIST).unlink()  # as in the runs of earlier releases
     assert call("run", finished_run.scenario, "--out", out, "--replace").code == 0
     members = pl.read_parquet(out / "tables/members.parquet")["participant"]
     assert {path.stem for path in (out / "members").iterdir()} == {*members, "notes"}
+    assert len(list(out.glob("kept/members/*"))) == (0 if has_list else pages)
 
 
 @pytest.mark.parametrize("content", ['{"scenario": "mine"}', "[]", "no JSON"])
@@ -161,10 +170,10 @@ def test_another_file_named_like_the_summary_marks_no_run(finished_run, tmp_path
     assert (tmp_path / "run.json").read_text() == content
 
 
-def test_the_working_directory_is_no_output_folder(finished_run, tmp_path, monkeypatch) -> None:
+def test_the_working_directory_can_be_the_output(finished_run, tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
-    assert call("run", finished_run.scenario, "--out", ".").code == 2
-    assert not any(tmp_path.iterdir())
+    assert call("run", finished_run.scenario, "--out", ".").code == 0
+    assert Path("run.json").exists()
 
 
 def test_a_folder_that_is_no_run_is_never_replaced(finished_run: Run, tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ from tests.unit.apps.cli.small_run import call, write_scenario
 
 from gridpact.apps.cli.validators.chains import chains_of
 from gridpact.core.errors import InputError
+from gridpact.core.output_files import FILE_LIST
 from gridpact.simulation.scenario import builtin_scenario
 
 
@@ -28,7 +29,12 @@ def test_networks_are_made_once_and_replaced_only_by_sound_ones(tmp_path: Path) 
     assert len(chains_of(out, "", 1, 0, replace=False).slaves) == 2
     (out / "notes.txt").touch()
     assert chains_of(out, "pbft", 1, 1, replace=True).slaves["community-1"].engine == "pbft"
-    assert {path.name for path in out.iterdir()} == {"master", "community-1", "notes.txt"}
+    assert {path.name for path in out.iterdir()} == {
+        "master",
+        "community-1",
+        "notes.txt",
+        FILE_LIST,
+    }
 
 
 @pytest.mark.parametrize("name", ["packages/community-1.box", "notes/mine.txt"])

@@ -9,7 +9,6 @@ import pytest
 from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.core.errors import InputError
 from gridpact.lab.studies.protocols import faults
 from gridpact.lab.studies.protocols.comparison import build_report
 from gridpact.lab.studies.protocols.faults import (
@@ -48,12 +47,11 @@ def test_each_protocol_tolerates_the_faults_that_it_promises(
 def test_a_page_overwrites_only_earlier_results(tmp_path: Path, name: str) -> None:
     report = build_report([measure("raft", 4, 1)], [])
     report.write(tmp_path)
-    report.write(tmp_path).unlink()
-    report.write(tmp_path).unlink()
+    report.write(tmp_path)
     (tmp_path / name).write_text("mine")
-    with pytest.raises(InputError):
-        report.write(tmp_path)
-    assert (tmp_path / name).read_text() == "mine"
+    report.write(tmp_path)
+    (kept,) = tmp_path.glob("*-2.*")
+    assert kept.read_text() == "mine" != (tmp_path / name).read_text()
 
 
 def test_page_and_numbers_have_every_run(tmp_path: Path) -> None:
@@ -72,5 +70,5 @@ def test_a_folder_with_other_files_stays_as_it_is(tmp_path: Path) -> None:
     (tmp_path / "mine.txt").write_text("mine", encoding="utf-8")
     done = call("compare", "consensus", "--out", tmp_path)
     assert done.code == 2
-    assert "name another" in done.err
+    assert str(tmp_path) in done.err
     assert [path.name for path in tmp_path.iterdir()] == ["mine.txt"]
