@@ -33,7 +33,7 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.office.commands import ask
-from gridpact.community.actions.bookings import book, write_off
+from gridpact.community.actions.bookings import book
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.issuance.cancellation import cancel
@@ -44,6 +44,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
 from gridpact.community.payments.balances import open_lines
 from gridpact.community.payments.batches import prepare
+from gridpact.community.payments.cash import write_off
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict

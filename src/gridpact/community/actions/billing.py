@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.correction_checks import (
     check_corrected_drafts,
-    check_late_payments,
     check_missing_replacements,
     check_unknown_rows,
 )
@@ -20,6 +19,10 @@ from gridpact.community.actions.issuance.cancellation import (
 from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.issuance.issue import plan_issue
 from gridpact.community.actions.issuance.period_facts import check_facts
+from gridpact.community.actions.issuance.receivables import (
+    check_cancelled_account,
+    check_late_payments,
+)
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,
@@ -35,7 +38,7 @@ from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.approvals import check_limit, has_limit
-from gridpact.community.payments.balances import dues, list_write_off_labels
+from gridpact.community.payments.balances import dues
 from gridpact.community.payments.blocked_debits import DebitForecast
 from gridpact.community.periods.design import Design, save_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
@@ -192,12 +195,7 @@ class CancelDocument(Action[None, Cancellation]):
             for file in (due.file or "FILE",)
         )
         findings = list_findings("in_bank_file", Level.WARNING, texts)
-        if list_write_off_labels(office, document.reference):
-            text = Message(
-                "Cancelling undoes the write-off on this document. If the replacement will not be "
-                "paid either, write that off."
-            )
-            findings.append(Finding("write_off_undone", Level.WARNING, text))
+        findings += check_cancelled_account(office, document)
         findings += check_limit(office, plan_cancellation(office, self.number))
         return Plan(None, findings, member=bill.member)
 

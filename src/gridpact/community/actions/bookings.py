@@ -1,4 +1,4 @@
-"""The office's commands on payments: book statements, write off, undo and confirm refunds.
+"""The office's commands on payments: book statements, undo and confirm refunds.
 
 Each command checks all of its input first, then writes the database, and then the ledger.
 """
@@ -10,15 +10,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.banking.statements import read_statements
-from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
+from gridpact.community.database.bank import PENDING, State, save_refund
 from gridpact.community.database.connection import write_database
 from gridpact.community.findings import Finding
-from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments import reassignment
-from gridpact.community.payments.balances import dues
-from gridpact.community.payments.cash import require_at_rest
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
 from gridpact.community.payments.statement_balances import (
@@ -225,40 +221,11 @@ def list_unmatched(office: Office) -> tuple[Question, ...]:
     return list_questions(books, books.entries)
 
 
-def list_write_offs(books: Reconciliation, names: Sequence[str]) -> list[OpenItem]:
-    """Return the named items, after checking that what is open on them can be written off.
-
-    Raises:
-        InputError: an invoice is unknown, is in a SEPA file, or waits for its replacement.
-    """
-    references = {books.find_reference(name): name for name in names}
-    for due in dues(books.office):
-        is_remainder = abs(due.cents) <= REMAINDER_MAX_CENTS and not due.sent
-        if due.item.reference in references and not is_remainder:
-            require_at_rest(due, references[due.item.reference])
-    return [books.matcher.items[reference] for reference in references]
-
-
-def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
-    """Write off the amounts that remain on invoices, and return the new entries.
-
-    Raises:
-        InputError: as `list_write_offs`.
-    """
-    books, entries = Reconciliation(office), []
-    for item in list_write_offs(books, names):
-        if cents := item.open_cents:
-            payment = Payment(BankRow(today, cents, WRITTEN_OFF), ((item.reference, cents),))
-            entries.append(books.add(State.WRITE_OFF, payment))
-    books.commit(key)
-    return entries
-
-
 def undo(office: Office, labels: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
-    """Reverse bookings, write-offs and other decisions; return the entries as they were before.
+    """Reverse bookings and other decisions; return the entries as they were before.
 
-    A bank entry becomes unmatched, and a write-off is reversed today. Entries that have nothing to
-    undo are skipped.
+    A bank entry becomes unmatched, and one that was made by hand becomes void. Entries that have
+    nothing to undo are skipped.
 
     Raises:
         InputError: an id is unknown, or a return would be left without its payment.

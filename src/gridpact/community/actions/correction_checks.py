@@ -1,20 +1,15 @@
-"""Findings on documents that meet a write-off, cancellation or erasure, or change input VAT."""
+"""Findings on documents that meet a cancellation or an erasure, or change input VAT."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.connection import read_database
-from gridpact.community.database.period_facts import PRICES, read_period_facts
-from gridpact.community.database.write_offs import select_write_off_vat
-from gridpact.community.findings import Finding, Level
-from gridpact.community.payments.balances import (
-    describe_late_payment,
-    read_latest_documents,
-    read_owners,
-    unconfirmed_refunds,
+from gridpact.community.actions.issuance.receivables import (
+    check_corrected_accounts,
+    check_draft_accounts,
 )
-from gridpact.community.payments.write_off_reductions import WrittenOffAmounts
+from gridpact.community.database.period_facts import PRICES, read_period_facts
+from gridpact.community.findings import Finding, Level
 from gridpact.community.periods.differences import list_used_facts
 from gridpact.community.periods.issue_log import (
     MemberDocument,
@@ -25,11 +20,10 @@ from gridpact.community.periods.issue_log import (
 from gridpact.community.periods.manual_rows import UNKNOWN_ROW
 from gridpact.community.periods.series import Series
 from gridpact.community.views.books.input_vat import Deductions
-from gridpact.community.views.books.records import charges_vat, sign_of
+from gridpact.community.views.books.records import read_reductions
 from gridpact.community.views.unrecorded import list_incomplete
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
-from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -42,15 +36,13 @@ if TYPE_CHECKING:
 
 def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -> Iterator[Finding]:
     """Yield the findings on correcting some facts of a closed period."""
-    office, written_off = facts.office, WrittenOffAmounts(facts.office)
+    office, corrected = facts.office, []
     for series in facts.lines:
         if not list_used_facts([series]) & set(names):
             continue
         documents = _find_documents(facts, series, period)
         if documents and facts.has_parties(series):
-            for unpaid in written_off.find_unpaid(next(iter(documents.values())), period):
-                text = _describe_write_off(office, unpaid, period, written_off)
-                yield Finding("corrects_write_off", Level.NOTE, text)
+            corrected.append(next(iter(documents.values())))
         elif documents:
             text = Message(
                 "The correction leaves out the documents of an erased member: {numbers}. If their "
@@ -58,6 +50,7 @@ def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -
                 numbers=", ".join(documents),
             )
             yield Finding("erased_not_corrected", Level.WARNING, text)
+    yield from check_corrected_accounts(office, period, corrected)
     if set(names) != {PRICES} and (numbers := list_incomplete(office)):
         text = Message(
             "The unknown rows of {numbers} may have billed this correction already. Recover "
@@ -66,13 +59,10 @@ def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -
         )
         yield Finding("rows_unknown", Level.CONFIRM, text)
     if "vat" in names:
-        own = [item.document for item in issued_documents(office) if item.period == period]
-        yield from _check_changing_status(office, period, own)
         deductions = _read_deductions(office)
-        before_cents = deductions.sum_reclassified()
-        is_allowed = any(charges_vat(office.settings, day) for day in facts.list_days(period))
-        deductions.assume_correction(period, is_allowed=is_allowed)
-        yield from _report_input_vat(office, deductions.sum_reclassified() - before_cents)
+        before_cents = deductions.sum_lost()
+        deductions.days.assume_correction(period, office.settings.vat)
+        yield from _report_input_vat(office, deductions.sum_lost() - before_cents)
 
 
 def check_corrected_drafts(
@@ -82,23 +72,8 @@ def check_corrected_drafts(
     drafts = [MemberDocument(period, bill.member, d) for bill in bills for d in bill.documents]
     invoices = [item for item in drafts if item.document.kind == "invoice"]  # They show the status.
     before, after = _read_deductions(office), _read_deductions(office, invoices)
-    yield from _report_input_vat(office, after.sum_reclassified() - before.sum_reclassified())
-    yield from _check_changing_status(office, period, [item.document for item in drafts])
-    if not (reductions := [x for item in drafts for x in item.document.write_off_reductions or ()]):
-        return
-    written_off, documents = WrittenOffAmounts(office), read_latest_documents(office)
-    for item in reductions:
-        document = documents[item.reference]
-        text = Message(
-            "{amount} of {number} ({name}) was written off. The correction of {period} lowers "
-            "that write-off by {credit}.",
-            amount=_to_money(office, abs(written_off.unpaid_cents[item.reference])),
-            number=document.number,
-            name=document.member.name,
-            period=item.period,
-            credit=_to_money(office, abs(item.cents)),
-        )
-        yield Finding("corrects_write_off", Level.NOTE, text)
+    yield from _report_input_vat(office, after.sum_lost() - before.sum_lost())
+    yield from check_draft_accounts(office, (item.document for item in drafts))
 
 
 def check_missing_replacements(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:
@@ -146,41 +121,6 @@ def check_unknown_rows(office: Office, bills: Sequence[ClosedBill]) -> Iterator[
                 yield Finding("row_left_out", Level.CONFIRM, text)
 
 
-def check_late_payments(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:
-    """Ask before a draft uses up an overpayment that may be meant for a written-off debt."""
-    owners = read_owners(office)
-    names = {
-        bill.member: d.member.name for bill in bills for d in bill.documents if d.account_cents
-    }
-    for reference in unconfirmed_refunds(office) if names else ():
-        if (name := names.get(owners[reference])) and (
-            remedy := describe_late_payment(office, reference)
-        ):
-            text = Message("{name} has paid more than is open.", name=name)
-            yield Finding("paid_after_write_off", Level.CONFIRM, join_messages(" ", text, remedy))
-
-
-def _check_changing_status(
-    office: Office, period: str, documents: Sequence[Document]
-) -> Iterator[Finding]:
-    """Warn if the right to deduct changes within a period, whose credit notes are not split."""
-    days = days_between(*office.settings.days_of(period))
-    cents = sum(
-        sign_of(item) * (item.total_cents - item.net_cents)
-        for item in documents
-        if item.kind == "self_billed"
-    )
-    if cents and len({charges_vat(office.settings, day) for day in days}) > 1:
-        text = Message(
-            "The community's VAT status changes within {period}, but the books do not divide the "
-            "{amount} of VAT on its credit notes. Ask the accountant to deduct only the part for "
-            "the days with VAT.",
-            period=period,
-            amount=_to_money(office, cents),
-        )
-        yield Finding("input_vat_undivided", Level.WARNING, text)
-
-
 def _find_documents(facts: BillingFacts, series: Series, period: str) -> dict[str, Document]:
     """Return by number each valid document of a series that bills days of a period."""
     first_day, last_day = facts.office.settings.days_of(period)
@@ -189,19 +129,6 @@ def _find_documents(facts: BillingFacts, series: Series, period: str) -> dict[st
         for item in facts.lines.get(series, ())
         if item.is_valid and first_day <= item.first_day <= last_day
     }
-
-
-def _describe_write_off(
-    office: Office, document: Document, period: str, written_off: WrittenOffAmounts
-) -> Message:
-    return Message(
-        "{amount} of {number} ({name}) was written off. If a correction of {period} goes the "
-        "other way, it lowers that write-off before any money moves.",
-        amount=_to_money(office, abs(written_off.unpaid_cents[document.reference])),
-        number=document.number,
-        name=document.member.name,
-        period=period,
-    )
 
 
 def _report_input_vat(office: Office, cost_cents: int) -> Iterator[Finding]:
@@ -215,7 +142,8 @@ def _report_input_vat(office: Office, cost_cents: int) -> Iterator[Finding]:
     )
     scope = Message(
         "The books and the files for DATEV and BMD have this on the date of the correcting "
-        "invoices. For a period without sales, they have it on the day of the correction."
+        "invoices. If the period has no sales, or the status changes within it, they have it on "
+        "the day of the correction."
     )
     yield Finding("input_vat_changed", Level.WARNING, join_messages(" ", change, scope))
 
@@ -223,8 +151,7 @@ def _report_input_vat(office: Office, cost_cents: int) -> Iterator[Finding]:
 def _read_deductions(office: Office, drafts: Sequence[MemberDocument] = ()) -> Deductions:
     own = (item for item in (*issued_documents(office), *drafts) if not item.document.organiser)
     facts = read_period_facts(office.folder)
-    with read_database(office.folder) as db:
-        return Deductions(office.settings, own, select_write_off_vat(db), facts)
+    return Deductions(office.settings, own, read_reductions(office.folder), facts)
 
 
 def _to_money(office: Office, cents: int) -> Money:

@@ -36,7 +36,12 @@ from gridpact.community.payments.batches import (
     require_issued_items,
     take_back,
 )
-from gridpact.community.payments.cash import add_cash_payment, record_cash_payment
+from gridpact.community.payments.cash import (
+    add_cash_payment,
+    list_write_offs,
+    record_cash_payment,
+    write_off,
+)
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.community.payments.imports import undo_import
@@ -209,7 +214,7 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
     def plan(self, office: Office, today: date) -> Plan[list[OpenItem]]:
         """Find the open amounts, and ask about those that are more than a remainder."""
         books = Reconciliation(office)
-        items = bookings.list_write_offs(books, self.invoices)
+        items = list_write_offs(books, self.invoices)
         texts = (
             Message(
                 "{amount} on {number} of {name} will be neither collected nor paid out.",
@@ -227,7 +232,7 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
 
     def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[list[Entry]]:
         """Book the write-offs."""
-        entries = bookings.write_off(session.office, self.invoices, session.key, session.today)
+        entries = write_off(session.office, self.invoices, session.key, session.today)
         amount = _to_money(session.office, sum(abs(entry.row.cents) for entry in entries))
         summary = Message("{amount} was written off.", amount=amount)
         return ActionOutcome(

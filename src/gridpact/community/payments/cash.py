@@ -1,12 +1,13 @@
-"""Members' payments in cash, which settle an invoice without a bank statement."""
+"""Cash payments and write-offs, which settle an invoice without a bank statement."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
-from gridpact.community.database.bank import CASH, Entry, State
+from gridpact.community.database.bank import CASH, WRITTEN_OFF, Entry, State
 from gridpact.community.findings import build_stop
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments.balances import Due, dues, list_write_off_labels
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
@@ -14,8 +15,10 @@ from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from datetime import date
 
+    from gridpact.community.banking.items import OpenItem
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -76,3 +79,32 @@ def add_cash_payment(books: Reconciliation, name: str, cents: int, day: date, te
         raise InputError([Problem("amount", message)])
     row = BankRow(day, cents if open_cents > 0 else -cents, text, place=CASH)
     return books.add(State.BOOKED, Payment(row, ((reference, row.cents),)))
+
+
+def list_write_offs(books: Reconciliation, names: Sequence[str]) -> list[OpenItem]:
+    """Return the named items, after checking that what is open on them can be written off.
+
+    Raises:
+        InputError: an invoice is unknown, is in a SEPA file, or waits for its replacement.
+    """
+    references = {books.find_reference(name): name for name in names}
+    for due in dues(books.office):
+        is_remainder = abs(due.cents) <= REMAINDER_MAX_CENTS and not due.sent
+        if due.item.reference in references and not is_remainder:
+            require_at_rest(due, references[due.item.reference])
+    return [books.matcher.items[reference] for reference in references]
+
+
+def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
+    """Write off the amounts that remain on invoices, and return the new entries.
+
+    Raises:
+        InputError: as `list_write_offs`.
+    """
+    books, entries = Reconciliation(office), []
+    for item in list_write_offs(books, names):
+        if cents := item.open_cents:
+            payment = Payment(BankRow(today, cents, WRITTEN_OFF), ((item.reference, cents),))
+            entries.append(books.add(State.WRITE_OFF, payment))
+    books.commit(key)
+    return entries

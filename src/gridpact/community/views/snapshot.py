@@ -107,7 +107,7 @@ class Snapshot:
 
     @cached_property
     def entries_by_reference(self) -> dict[str, list[tuple[Entry, int]]]:
-        """Bank entries and write-offs by payment reference, each with the cents that it pays."""
+        """The entries by payment reference, each with the cents that it pays."""
         by_reference: dict[str, list[tuple[Entry, int]]] = {}
         for entry in entries_of(self.office).values():
             for reference, cents in entry.payment.parts:

@@ -19,7 +19,6 @@ from gridpact.community.actions.bookings import (
     confirm_refunds,
     list_questions,
     undo,
-    write_off,
 )
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.cancellation import cancel
@@ -30,7 +29,7 @@ from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, dues, open_lines, paid_and_sent
-from gridpact.community.payments.cash import record_cash_payment
+from gridpact.community.payments.cash import record_cash_payment, write_off
 from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.periods.issue_log import issued_documents

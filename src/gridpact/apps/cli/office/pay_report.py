@@ -8,6 +8,7 @@ from gridpact.community.actions.bookings import BookingOutcome
 from gridpact.community.database.bank import State
 from gridpact.community.office import Office, command_line
 from gridpact.community.payments.balances import describe_late_payment, unconfirmed_refunds
+from gridpact.community.views.books.labels import name_booking
 from gridpact.core.text.amounts import counted
 from gridpact.core.text.translation import Translator
 
@@ -122,8 +123,8 @@ class Printer:
     def _describe(self, entry: Entry) -> str:
         payment = entry.payment
         names = " and ".join(self._name(reference) for reference, _ in payment.parts)
-        if entry.state is State.WRITE_OFF:
-            return f"written off on {names}"
+        if entry.settles_without_money:
+            return f"{name_booking(entry).translate('en').lower()} on {names}"
         if entry.state is not State.BOOKED:
             return entry.state.replace("_", " ").replace("undone", "unmatched")
         if not payment.parts:

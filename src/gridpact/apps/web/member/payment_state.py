@@ -11,6 +11,7 @@ from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.labels import name_set_off
 from gridpact.community.payments.balances import Due
 from gridpact.community.payments.direct import DirectItem
+from gridpact.community.views.books.labels import describe_unpaid
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -153,10 +154,8 @@ def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
     if document.cancels or not document.total_cents:
         return PaymentState(Message("Nothing to pay"), "", [])
     entries = snapshot.entries_by_reference.get(document.reference, [])
-    written_off = [cents for entry, cents in entries if entry.state is State.WRITE_OFF]
-    if any(written_off):  # A correction may have lowered it to zero.
-        amount = _to_money(abs(sum(written_off)), document)
-        return PaymentState(_SETTLED, "ok", [Message("{amount} was written off", amount=amount)])
+    if unpaid := describe_unpaid(entries, document.currency):
+        return PaymentState(_SETTLED, "ok", [unpaid])
     # Set-offs and amounts that were brought forward make the payment differ from the total.
     paid_cents = sum_payments(snapshot, document)
     if not paid_cents:

@@ -7,13 +7,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import UNSET
 
-from gridpact.community.actions.bookings import undo
 from gridpact.community.actions.issuance.issue import issue_bills, plan_issue
+from gridpact.community.actions.issuance.receivables import prepare_cancellation
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.approvals import has_limit, require_approval
-from gridpact.community.payments.balances import list_write_off_labels
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.differences import record_cancellation
 from gridpact.community.periods.issue_log import (
@@ -61,12 +60,10 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
         _require_parties(office, old, number)
         require_issued(office)
         require_open_year(office.folder, today)
-        office.require_node()  # before a write-off is undone
+        office.require_node()  # before the member's account changes
         if has_limit(office):
             require_approval(office, key, plan_cancellation(office, number))
-        # The cancellation takes back the debt and its VAT, so a write-off would count as a payment.
-        if labels := list_write_off_labels(office, document.reference):
-            undo(office, labels, key, today)
+        prepare_cancellation(office, document, key, today)
         numbering = Numbering(office, today, old.seller)
         sequence = numbering.next_sequence
         cancellation = draft_cancellation(office, document, numbering.take_number(), today)

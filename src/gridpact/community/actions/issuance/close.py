@@ -12,6 +12,7 @@ from gridpact.community.actions.issuance.archiving import archive_periods
 from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.actions.issuance.period_facts import finalize_fees, plan_facts
+from gridpact.community.actions.issuance.receivables import add_accounts
 from gridpact.community.actions.issuance.replacements import draft_replacements
 from gridpact.community.actions.issuance.totals import require_explained_totals
 from gridpact.community.database.invoices import ClosedBill
@@ -24,9 +25,6 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
-from gridpact.community.payments.announcements import announce_accounts
-from gridpact.community.payments.blocked_debits import DebitForecast
-from gridpact.community.payments.write_off_reductions import WrittenOffAmounts
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue_log import (
@@ -37,7 +35,6 @@ from gridpact.community.periods.issue_log import (
     require_issued,
 )
 from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.tax_checks import add_tax_notes
 from gridpact.community.readings.gaps import silent_days, waiting_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
@@ -173,11 +170,7 @@ def preview_closed_bills(
 
 def complete_drafts(office: Office, bills: Sequence[ClosedBill]) -> None:
     """Add the members' accounts and ways to pay, tax notes and the design to numbered drafts."""
-    WrittenOffAmounts(office).reduce(bills)  # This can turn a payout into a debit, so it is first.
-    for bill in bills:
-        bill.documents[:] = apply_payment_terms(bill.documents, office.settings)
-    announce_accounts(office, bills)
-    DebitForecast(office).request_transfers(bills)
+    add_accounts(office, bills)
     design = read_design(office.folder)
     for bill in bills:
         noted = [add_tax_notes(document, office.settings) for document in bill.documents]

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.actions.issuance.receivables import changes_earlier_entries
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import insert_bill
 from gridpact.community.database.ledger_bills import LedgerBills
@@ -106,8 +107,8 @@ def record_bills(
     billed = {bill.member for bill in new_bills for item in bill.documents if not item.cancels}
     withdraw_requests(office, key, Purpose.DOCUMENT, sorted(billed))
     issued = (document for name, _, document in issued_documents(office) if name == period)
-    # No payment is ever booked for a direct invoice, and none may follow a changed write-off.
-    if get_mode(office).issuer == "seller" or any(item.write_off_reductions for item in issued):
+    # No payment is ever booked for a direct invoice, and none may follow a changed entry.
+    if get_mode(office).issuer == "seller" or any(map(changes_earlier_entries, issued)):
         update_ledger_balances(office, key)
 
 

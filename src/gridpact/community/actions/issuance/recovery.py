@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.actions.bookings import undo
 from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.actions.issuance.lost_bills import (
     Drafts,
@@ -24,6 +23,8 @@ from gridpact.community.actions.issuance.lost_bills import (
 )
 from gridpact.community.actions.issuance.lost_documents import RecoveredDocument, Sources
 from gridpact.community.actions.issuance.lost_rows import RowChanges
+from gridpact.community.actions.issuance.receivables import prepare_cancellation
+from gridpact.community.database.accounts import list_document_entries
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_unproved, save_unproved
 from gridpact.community.database.invoices import ClosedBill, insert_bill, replace_content
@@ -31,8 +32,7 @@ from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.period_facts import PeriodFacts, save_period_facts
 from gridpact.community.json_lists import read_list
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.balances import list_write_off_labels, read_owners
-from gridpact.community.payments.set_offs import list_brought_forward
+from gridpact.community.payments.balances import read_owners
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     PLAN,
@@ -156,8 +156,8 @@ class Recovery:
         """Return an entry's document, unless it depends on an amount that the records lack."""
         if (document := self._sources.find_original(entry)) is None:
             return None
-        moves = list_brought_forward([document])
-        if any(move.debt not in read_owners(self._office) for move in moves):
+        references = {item.reference for item in list_document_entries(document)}
+        if references - {document.reference} - read_owners(self._office).keys():
             self.waiting[document.number] = document
             return None
         return document
@@ -181,8 +181,8 @@ class Recovery:
             _keep_fees(office, facts, step.period, item.member, documents, draft.documents)
             bills.append(_fill_bill(draft, documents))
         for document in (document for bill in bills for document in bill.documents):
-            if document.cancels and (labels := list_write_off_labels(office, document.reference)):
-                undo(office, labels, key, self._today)  # as the cancellation did
+            if document.cancels:
+                prepare_cancellation(office, document, key, self._today)
         numbers = [document.number for bill in bills for document in bill.documents]
         # This comes first, so that no crash leaves a recovered document due for sending.
         mark_unconfirmed(office, step.period, numbers)

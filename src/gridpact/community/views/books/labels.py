@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.accounts import EntryType
 from gridpact.community.database.journal import CORRECTION, REVERSAL, Account
 from gridpact.community.database.opening_balances import OPENING_BALANCE
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
+    from gridpact.community.database.bank import Entry
     from gridpact.community.views.books.invoice_list import InvoiceRow
     from gridpact.community.views.books.statements import StatementLine
 
@@ -100,3 +103,18 @@ def name_row(row: InvoiceRow | StatementLine, kinds: Mapping[str, Message] = KIN
     if row.bills_penalties and row.kind != "cancellation":
         return Message("Penalties", context="document")
     return kinds[row.kind]
+
+
+def name_booking(entry: Entry) -> Message:
+    """Return how an entry settles the documents on which it is booked."""
+    by_type = {EntryType.WRITE_OFF: Message("Written off"), EntryType.CASH: Message("Cash")}
+    return by_type.get(entry.type, Message("Returned") if entry.row.reason else Message("Booked"))
+
+
+def describe_unpaid(entries: Iterable[tuple[Entry, int]], currency: str) -> Message | None:
+    """Tell a member what part of a document its entries have settled without money, if any."""
+    parts = [cents for entry, cents in entries if entry.settles_without_money]
+    if not any(parts):  # A correction may have lowered it to zero.
+        return None
+    amount = Money(abs(sum(parts)) * NANO_PER_CENT, currency)
+    return Message("{amount} was written off", amount=amount)

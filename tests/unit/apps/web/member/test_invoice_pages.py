@@ -19,11 +19,12 @@ from tests.unit.community.invoicing import test_switzerland as swiss
 
 from gridpact.apps.web.member import invoices
 from gridpact.apps.web.member.payment_state import describe_payment, sum_open_amounts
-from gridpact.community.actions.bookings import book, write_off
+from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
+from gridpact.community.payments.cash import write_off
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.community.views.verification import verify_document

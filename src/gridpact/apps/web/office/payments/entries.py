@@ -1,4 +1,4 @@
-"""Pages that list bank entries, cash entries and write-offs, show one, and undo its booking."""
+"""Pages that list the entries, show one, and undo its booking."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ _RETURN_REASONS = (
 
 @get("/payments/entries", sync_to_thread=True)
 def show_entries(request: WebRequest) -> Response[str]:
-    """List the bank entries, cash entries and write-offs."""
+    """List the entries."""
     finances = get_finances(request)
     listing = build_listing(request, list_all_entries(finances), _list_texts, _FILTERS)
     return render(
@@ -79,7 +79,7 @@ def show_entry(request: WebRequest, label: FromPath[str]) -> Response[str]:
 
 @post("/payments/entries/{label:str}/undo", sync_to_thread=True)
 def undo_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
-    """Reverse a booking, a write-off or a cash entry."""
+    """Reverse an entry's booking."""
     back = own_path(get_form(request).values.get("back", PATH))
     if label.startswith("C"):
         return redirect(request, back, perform(request, ReverseEntry(label)).summary)
@@ -143,7 +143,7 @@ def render_entry(request: WebRequest, label: str, form: Form | None = None) -> R
         charge_cents=entry.cents - sum(cents for _, cents in entry.parts),
         question=suggestions[0] if suggestions else None,
         query=query,
-        items=search_items(finances, entry.cents, query) if suggestions else [],
+        items=search_items(finances, stored.row, query) if stored and suggestions else [],
         takes_category=bool(other and other.state not in {"reversed", "possible_duplicate"}),
         form=form or fill_category(other),
         reason_form=unclear and (form or Form({"reason": unclear.answer})),

@@ -1,4 +1,4 @@
-"""Bank entries, cash entries and write-offs as the pages list them."""
+"""Entries as the pages list them."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.community.database.bank import PENDING, State
+from gridpact.community.views.books.labels import name_booking
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -65,7 +66,7 @@ def describe_entry(finances: Finances, entry: Entry) -> ListedEntry:
         entry.label,
         row.day,
         row.cents,
-        "" if entry.state is State.WRITE_OFF else text,
+        "" if entry.settles_without_money else text,
         *_classify(entry, other),
         category=other.category if other else "",
         parts=tuple((finances.subjects[name], cents) for name, cents in entry.payment.parts),
@@ -88,12 +89,9 @@ def _classify(entry: Entry, other: EntryRow | None) -> tuple[Group, Message]:
         State.POSSIBLE_DUPLICATE: ("unmatched", Message("Possible duplicate")),
         State.DUPLICATE: ("excluded", Message("Duplicate")),
         State.VOID: ("excluded", Message("Undone")),
-        State.WRITE_OFF: ("members", Message("Written off")),
     }
     if entry.state in by_state:
         return by_state[entry.state]
-    if not entry.payment.parts:
+    if not (entry.payment.parts or entry.settles_without_money):
         return "other", _OTHER_LABELS.get(other.state if other else "", Message("Bank charges"))
-    if entry.is_cash:
-        return "members", Message("Cash")
-    return "members", Message("Returned") if entry.row.reason else Message("Booked")
+    return "members", name_booking(entry)
