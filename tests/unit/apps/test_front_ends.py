@@ -27,6 +27,7 @@ from gridpact.apps.web.office.billing.run_watcher import RunWatcher
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.community import clock
 from gridpact.community.actions import (
+    account_balances,
     billing,
     contract_steps,
     entries,
@@ -325,6 +326,12 @@ def collect_payments(user):
         action,
         ["opening", balances, "--date", DAY, "--json"],
         lambda pages: pages.post(opening, text=text, day=str(DAY), preview=digest),
+    )
+    balances.write_text("Cash;20")
+    user.do(
+        account_balances.SetAccountBalances({"cash": 2000}, DAY),
+        ["opening", balances, "--date", DAY, "--json"],
+        lambda pages: pages.post(opening, account="cash", on=str(DAY), amount="20"),
     )
     cash = f"{PAYMENTS}/cash"
     user.do(

@@ -33,6 +33,7 @@ from gridpact.community.payments.cash import record_cash_payment, write_off
 from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -93,6 +94,10 @@ def check_books(office, **expected_cents):
     for year in (2026, 2027):
         result = compute_result(records, year)
         assert (result.rows, result.vat, result.billed_later_cents) == ([], [], 0)
+    cash = compute_cash_report(office, records, 2026)
+    assert cash.income_cents - cash.expenses_cents == cash.closing_cents
+    assert {row.purpose for row in cash.income} <= {"collected", "suspense"}
+    assert {row.purpose for row in cash.expenses} <= {"sellers", "suspense"}
     # Whatever is not collected yet is owed to the seller on the ledger, but not by the organiser.
     uncollected = -sum(row.change_of(Account.SELLERS) for row in records.journal)
     assert uncollected == sum(

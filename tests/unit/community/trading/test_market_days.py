@@ -45,6 +45,7 @@ from gridpact.community.periods.daily_energy import read_days
 from gridpact.community.periods.mail import letters_of, send_letters
 from gridpact.community.settings import Mail
 from gridpact.community.trading.market_days import explain_open_days, plan_day_billing
+from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.core.model import Bill, LineKind
@@ -195,6 +196,9 @@ def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
     result = compute_result(read_records(office), 2026)
     assert sum(row.closing_cents for row in result.balances) == 0
     assert abs(result.result_cents) <= 3  # the community only passes money on
+    cash = compute_cash_report(office, read_records(office), 2026)
+    assert cash.income_cents - cash.expenses_cents == sum(item.cents for item in items)
+    assert cash.closing_cents == sum(item.cents for item in items)
     run("community", "books", folder, 2026, "--out", folder.parent / "books")
     report_text = PdfReader(folder.parent / "books/result.pdf").pages[0].extract_text()
     assert "Rehearsal: Annual accounts" in report_text
@@ -203,7 +207,7 @@ def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
     )
     tables += [read_csv(path) for path in folder.parent.glob("books/*.csv")]
     marks = [set(table["Rehearsal"]) for table in tables]
-    assert (len(marks), set().union(*marks)) == (9, {str(REHEARSAL)})
+    assert (len(marks), set().union(*marks)) == (11, {str(REHEARSAL)})
 
 
 def test_penalties_have_their_own_document_without_vat(tmp_path):

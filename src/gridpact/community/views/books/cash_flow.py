@@ -77,6 +77,5 @@ def summarize_month(flows: Flows, accounts: Iterable[MoneyAccount], day: date) -
     """Return the bank account in the month of a day."""
     first_day = day.replace(day=1)
     opening_cents = sum(amounts.total() for month, amounts in flows.items() if month < first_day)
-    next_month = shift_month(day, 1)
-    opening_cents += sum(item.opening_cents for item in accounts if item.start < next_month)
+    opening_cents += sum(item.opening_cents for item in accounts if item.start.year <= day.year)
     return BankMonth(first_day, opening_cents, flows.get(first_day, Counter()))

@@ -63,10 +63,12 @@ def describe_comparison(check: AccountCheck, year: int, currency: str) -> Messag
         return unknown
     if check.difference_cents:
         text = Message(
-            "On {day}, the real balance is {real}, which differs from the books by {amount}.",
+            "On {day}, the real balance is {real}, but the books have {books}. "
+            "The difference is {amount}.",
             day=day,
             real=Money(check.checked_cents * NANO_PER_CENT, currency),
-            amount=Money(check.difference_cents * NANO_PER_CENT, currency),
+            books=Money((check.checked_cents - check.difference_cents) * NANO_PER_CENT, currency),
+            amount=Money(abs(check.difference_cents) * NANO_PER_CENT, currency),
         )
     elif is_cash:
         text = Message("On {day}, the books equal the counted cash.", day=day)

@@ -6,6 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.journal import Account
+from gridpact.community.database.opening_balances import name_opening_balance
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.invoice_list import kind_of
 from gridpact.community.views.books.statements import classify_cashless
@@ -35,7 +36,8 @@ def tabulate_journal(records: Records, year: int) -> Table:
             texts = entry.category if entry else "", _describe_posting(records, row)
             is_document = row.voucher in records.documents
             number = row.voucher if is_document else _find_number(versions[row.reference], row)
-            rows.append([row.day, row.voucher, *accounts, Cents(row.cents), *party, *texts, number])
+            voucher = row.voucher or name_opening_balance(row.member)  # Only these have none.
+            rows.append([row.day, voucher, *accounts, Cents(row.cents), *party, *texts, number])
     header = (
         *(labels.DATE, labels.VOUCHER, labels.DEBIT, labels.CREDIT, labels.AMOUNT),
         *(Message("Member id"), labels.MEMBER, labels.REFERENCE, labels.CATEGORY, labels.TEXT),
@@ -55,8 +57,7 @@ def _describe_posting(records: Records, row: JournalRow) -> Message:
     elif not text and (entry := records.entries.get(row.voucher)):
         text = entry.text
         if row.member:
-            is_received = entry.cents > 0
-            payment = Message("Payment") if is_received else Message("Payout")
+            payment = Message("Payment") if entry.cents > 0 else Message("Payout")
             text = join_messages(": ", labels.KINDS["return"] if entry.is_return else payment, text)
         elif Account.SUSPENSE in (row.debit, row.credit):
             text = join_messages(": ", Message("Unmatched"), text)

@@ -191,6 +191,7 @@ def _find_duplicate(records: Records, banks: Iterable[MoneyAccount]) -> str:
     for bank in banks:
         # The entry is for the first statement of its time, but earlier ones may have come since.
         amounts |= {bank.opening_cents, *(item.opening_cents for item in bank.statements)}
+        amounts |= {item.cents for item in bank.entered[:1]}
     neutral = [row for row in list_entries(records) if row.state == "neutral"]
     for row in neutral:
         is_transfer = any(

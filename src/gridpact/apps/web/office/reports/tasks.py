@@ -8,8 +8,9 @@ from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.database.year_lock import read_locked_year
 from gridpact.community.views.books.cash_tables import describe_comparison
+from gridpact.community.views.books.labels import ACCOUNTS
 from gridpact.community.views.finances import Finances, read_finances
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -53,7 +54,7 @@ def _find_step(finances: Finances, year: int) -> tuple[int, Message, Message, st
     for check in report.accounts:
         if check.difference_cents:
             text = describe_comparison(check, year, finances.office.settings.currency)
-            return 3, text, Message("Review"), page
+            return 3, join_messages(": ", ACCOUNTS[check.account], text), Message("Review"), page
         if not check.is_closing_checked and check.closing_cents:
             return 3, Message("Count the cash, and enter its balance on 31 December."), *enter
     text = Message(
