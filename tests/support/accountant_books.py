@@ -12,6 +12,7 @@ from gridpact.community.database.journal import Account
 from gridpact.community.office import Office
 from gridpact.community.views.books.accountant.export import export_bookings
 from gridpact.community.views.books.accountant.table import CHARTS, read_chart
+from gridpact.community.views.books.money_accounts import list_money_accounts
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 
@@ -44,7 +45,13 @@ def compare_with_books(folder, chart, year, changes=(), records=None):
     sections = [table["accounts"], *(case.get("accounts", {}) for case in table["vat"].values())]
     main = {name: str(number) for name, number in table["accounts"].items()}
     main |= {"fees": main["energy_sales"]} if chart != "ekr" else {}
+    if any(records.documents[x.number].document.kind == "self_billed" for x in records.reductions):
+        main["write_offs"] = main["energy_purchases"]  # Each may have a part of the lost VAT.
     owners = {str(number): main[name] for part in sections for name, number in part.items()}
+    owners |= {str(number): main["neutral"] for number in table["carry_forward"].values()}
+    for money in list_money_accounts(office, records):
+        if money.start.year == year:  # The journal has no opening balances of the bank.
+            expected.update({money.account: money.opening_cents, "neutral": -money.opening_cents})
     actual = Counter()
     for number, cents in books.balances.items():
         actual[main["members"] if len(number) > 4 else owners[number]] += cents
@@ -55,6 +62,7 @@ def compare_with_books(folder, chart, year, changes=(), records=None):
     assert books.rows
     assert not any(actual.values()), actual
     assert -sum(books.vat.values()) == result.vat_payable_cents
+    assert books.owed_cents == sum(row.vat_cents for row in result.reverse_charge)
     for row in result.vat:
         case, sign = (row.side, row.category, row.rate_permille), -1 if row.side == "sales" else 1
         if case[:2] in {("sales", "S"), ("sales", "E")} or (row.category == "S" and not lost_cents):

@@ -43,15 +43,22 @@ class Books:
     """The net amounts by side, VAT category and rate in permille."""
     vat: Counter = field(default_factory=Counter)
     owed_cents: int = 0
-    """The VAT under reverse charge, as far as the file states it."""
+    """The VAT that the program books as owed under reverse charge."""
 
-    def post(self, account, counter, net_cents, vat_cents, case):
+    def post(self, account, counter, net_cents, vat_cents, case, owed_cents=0):
         assert account != counter
         self.balances[account] += net_cents
         self.balances[counter] -= net_cents + vat_cents
         if case:
             self.bases[case] += net_cents
             self.vat[case] += vat_cents
+        if owed_cents:
+            self.owed_cents += owed_cents
+            self.vat["sales", "as the buyer"] -= owed_cents
+            if case[1] == "AE":
+                self.vat[case] += owed_cents
+            else:
+                self.balances[account] += owed_cents
 
 
 def _split(content):
@@ -90,7 +97,12 @@ def import_datev(content):
         case = DATEV_KEYS[key] if key else AUTOMATIC.get(counter)
         gross, rate = _read_cents(amount) * {"S": -1, "H": 1}[side], case[2] if case else 0
         vat = _round(Decimal(gross) * rate / (1000 + rate))
-        books.post(counter, account, gross - vat, vat, case)
+        owed = _round(Decimal(gross) * 19 / 100) if key in ("94", "95") else 0
+        books.post(counter, account, gross - vat, vat, case, owed)
+        assert bool(row[114]) == bool(row[115]), "a date of supply needs its tax period"
+        assert bool(row[20]) == bool(row[21])
+        if row[114]:
+            assert row[114][4:] + row[114][2:4] + row[114][:2] <= f"{first.year}{day[2:]}{day[:2]}"
     return books
 
 
@@ -103,16 +115,16 @@ def import_bmd(content):
         assert re.fullmatch(r"\d\d\.\d\d\.20\d\d", row["belegdatum"])
         cents, vat = _read_cents(row["betrag"]), _read_cents(row["steuer"] or "0,00")
         rate, case = int(10 * Decimal(row["prozent"].replace(",", ".") or 0)), None
-        stated = vat
+        stated, owed = vat, 0
         if row["steuercode"]:
             side, category = BMD_CODES[row["steuercode"]]
             case = side, category, rate if category == "S" else 0
             if category.startswith("AE"):
-                books.owed_cents, vat, stated = books.owed_cents - vat, 0, -vat
+                owed, vat, stated = -vat, 0, -vat
         account, counter, net = row["konto"], row["gkonto"], cents
         if len(account) > 4:  # A personal account leads with the gross amount.
             account, counter, net = counter, account, -cents - vat
         assert len(account) == 4
         assert abs(1000 * stated - net * rate) <= 500 + rate / 2
-        books.post(account, counter, net, vat, case)
+        books.post(account, counter, net, vat, case, owed)
     return books

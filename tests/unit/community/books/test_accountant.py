@@ -29,6 +29,7 @@ from gridpact.community.views.books.accountant.export import export_bookings
 from gridpact.community.views.books.accountant.table import POSTED_ACCOUNTS, read_chart
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import RESULT_ACCOUNTS
+from gridpact.community.views.books.reverse_charge import derive_postings
 from gridpact.community.views.books.statements import compute_account_statements
 from gridpact.core.errors import InputError
 
@@ -82,6 +83,7 @@ def replace_lines(records, number, nets, vat):
         for account, cents in [*amounts, (tax, document.total_cents - document.net_cents)]
         for pair in [(Account.MEMBERS, account) if is_sale else (account, Account.MEMBERS)]
     ]
+    journal += derive_postings(records.settings, [document])
     return replace(records, journal=journal, documents={number: item._replace(document=document)})
 
 
@@ -104,9 +106,10 @@ def test_bmd_gets_two_years_with_a_return_and_a_cancellation(community):
     community.today = date(2025, 12, 20)
     enter_others(community, 2025, 20, 10)
     first = compare_with_books(community.folder, "ekr", 2024)
+    text = "2024-0001 Ada Moser 01.11.2024-30.11.2024"
     assert [";".join(row.values()) for row in first.rows if row["konto"] == "200000"][:2] == [
-        "0;200000;4000;2024-0001;02.12.2024;02.12.2024;AR;1;20;1;3,46;-0,58;2024-0001 Ada Moser;",
-        "0;200000;4005;2024-0001;02.12.2024;02.12.2024;AR;1;20;1;1,20;-0,20;2024-0001 Ada Moser;",
+        f"0;200000;4000;2024-0001;02.12.2024;02.12.2024;AR;1;20;1;3,46;-0,58;{text};",
+        f"0;200000;4005;2024-0001;02.12.2024;02.12.2024;AR;1;20;1;1,20;-0,20;{text};",
     ]
     assert [row["ausz-belegnr"] for row in first.rows if row["belegnr"] == "E1"] == ["2024-0001"]
     second = compare_with_books(community.folder, "ekr", 2025, {("account_per_member",): True})
@@ -149,7 +152,8 @@ def test_purchases_by_the_status_of_both_parties(german, chart, status):
         books = compare_with_books(german.folder, chart, 2024, changes, changed)
     category = "AE" if status == "standard" else "AE without deduction"
     assert books.bases == {("purchases", category, 0): 720}
-    assert books.owed_cents == 144 if is_bmd else books.rows[0][42] == "123"
+    assert books.owed_cents == 137
+    assert is_bmd or books.rows[0][42] == "123"
 
 
 @pytest.mark.parametrize("chart", PROGRAMS)

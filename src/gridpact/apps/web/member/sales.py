@@ -58,7 +58,7 @@ def show_sales(request: WebRequest) -> Response[str]:
         marked={item.document.number: item.marked for item in direct if item.marked},
         has_sales=bool(months),
         balance=sales_letter.describe_balance(statement, context.site.currency),
-        write_offs=sales_letter.describe_write_offs(statement, context.site.currency),
+        notes=statement.list_notes(context.site.currency),
         name_period=name_period,
         booked_until=snapshot.booked_until,
     )

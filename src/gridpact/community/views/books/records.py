@@ -5,32 +5,42 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import date
 from sqlite3 import Connection
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.invoices import select_documents, select_owners
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.other_entries import select_vouchers
 from gridpact.community.database.period_facts import PeriodFacts, read_period_facts
-from gridpact.community.database.write_offs import WriteOffVat, select_write_off_vat
+from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Vat
 from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.balances import batches_of, payable_documents, payments_of
-from gridpact.community.payments.opening_balances import list_opening_documents
+from gridpact.community.payments.balances import read_settlements
 from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.community.settings import get_status_on
+from gridpact.community.views.books.reverse_charge import derive_postings
 from gridpact.community.views.unrecorded import list_incomplete, list_unrecorded
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from gridpact.community.banking import Batch, Payment
+    from gridpact.community.database.accounts import Settlement
     from gridpact.community.database.journal import JournalRow
     from gridpact.community.database.other_entries import Entry
-    from gridpact.community.invoicing.types import Document, Party
+    from gridpact.community.invoicing.types import Document, Party, VatTotal
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
+
+
+class Reduction(NamedTuple):
+    """An amount by which a supply's price falls without a document; negative for a reversal."""
+
+    day: date
+    voucher: str
+    number: str
+    """The document of the supply."""
+    total: VatTotal
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +49,7 @@ class Records:
 
     settings: Settings
     journal: list[JournalRow]
-    """All postings, in order of day."""
+    """All postings in order of day, including the derived ones of VAT under reverse charge."""
     documents: dict[str, MemberDocument]
     """The documents whose money passes through the community, by number, in order of issue."""
     entries: dict[str, Entry]
@@ -48,16 +58,14 @@ class Records:
     """Members by id. An erased member has the name and address of its last document."""
     owners: dict[str, str]
     """The member that pays or is paid, by payment reference."""
-    payable: list[MemberDocument]
-    """The documents after the stand-ins for opening balances, from which set-offs are derived."""
-    batches: list[Batch]
-    payments: list[Payment]
+    settlements: list[Settlement]
+    """The set-offs, and the amounts that were brought forward."""
     unrecorded: int
     """Number of the ledger's entries that the books lack."""
     unknown_rows: list[str]
     """The documents that were recovered without all their rows."""
-    write_offs: list[WriteOffVat]
-    """The journal's VAT of write-offs, by document and rate."""
+    reductions: list[Reduction]
+    """The reductions that take VAT back, by document and rate."""
     facts: dict[str, PeriodFacts]
     """The fees and VAT statuses with which periods were invoiced."""
 
@@ -95,11 +103,18 @@ class Records:
         raise InputError([Problem(name, text)])
 
 
+def _select_reductions(db: Connection) -> list[Reduction]:
+    return [Reduction(*row) for row in select_write_off_vat(db)]
+
+
+read_reductions = cache_query(_select_reductions)
+
+
 @cache_query
 def _read_vouchers(
     db: Connection,
 ) -> tuple[
-    list[MemberDocument], list[JournalRow], dict[str, Entry], dict[str, str], list[WriteOffVat]
+    list[MemberDocument], list[JournalRow], dict[str, Entry], dict[str, str], list[Reduction]
 ]:
     issued = [MemberDocument(*item) for item in select_documents(db)]
     return (
@@ -107,19 +122,21 @@ def _read_vouchers(
         select_journal(db),
         select_vouchers(db),
         select_owners(db),
-        select_write_off_vat(db),
+        _select_reductions(db),
     )
 
 
 def read_records(office: Office) -> Records:
     """Read the snapshot. Its members may be newer than its other records."""
-    issued, journal, entries, owners, write_offs = _read_vouchers(office.folder)
-    people = read_people(office.folder)
+    issued, journal, entries, owners, reductions = _read_vouchers(office.folder)
+    people, owning = read_people(office.folder), set(owners.values())
     documents = {item.document.number: item for item in issued if not item.document.is_direct}
-    parties = {member: document.member for _, member, document in list_opening_documents(office)}
+    parties = {person.id: person.member.party for person in people if person.id in owning}
     parties |= {parse_issuer(d.number): d.seller for _, _, d in issued if d.organiser}
     parties |= {member: document.member for _, member, document in issued}
     parties |= {person.id: person.member.party for person in people if not person.is_forgotten}
+    if derived := list(derive_postings(office.settings, (item.document for item in issued))):
+        journal = sorted([*journal, *derived], key=lambda row: row.day)
     return Records(
         office.settings,
         list(journal),
@@ -127,12 +144,10 @@ def read_records(office: Office) -> Records:
         dict(entries),
         parties,
         dict(owners),
-        payable_documents(office),
-        batches_of(office),
-        payments_of(office),
+        read_settlements(office.folder),
         len(list_unrecorded(office)),
         list_incomplete(office),
-        list(write_offs),
+        list(reductions),
         read_period_facts(office.folder),
     )
 
@@ -159,9 +174,5 @@ def sign_of(document: Document) -> int:
 def charges_vat(settings: Settings, day: date | None = None) -> bool:
     """Return whether the community charges and deducts VAT on a day, or else on any day."""
     days = [day] if day else list(settings.vat) if isinstance(settings.vat, dict) else [date.max]
-    return any(is_taxed_status(settings, get_status_on(settings.vat, day)) for day in days)
-
-
-def is_taxed_status(settings: Settings, status: str) -> bool:
-    """Return whether a community with this VAT status charges and deducts VAT."""
-    return settings.general_profile.get_status(status).category == "S"
+    statuses = (get_status_on(settings.vat, day) for day in days)
+    return any(settings.general_profile.get_status(name).category == "S" for name in statuses)

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.database.journal import REVERSAL, Account
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import separate_untaxed, sign_of
+from gridpact.community.views.books.reverse_charge import list_reverse_charges
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from gridpact.community.invoicing.types import Document
+    from collections.abc import Iterable, Iterator
+
+    from gridpact.community.invoicing.types import Document, VatTotal
     from gridpact.community.views.books.records import Records
 
 RESULT_ACCOUNTS = (
@@ -77,12 +80,17 @@ class YearResult:
     """Number of bank entries that stay out of the books until a person decides."""
     vat: list[VatRow]
     vat_payable_cents: int
-    """Output VAT less deductible input VAT; negative for a refund."""
+    """Output VAT and VAT under reverse charge, less deductible input VAT; negative for a refund."""
     balances: list[AccountBalance]
     unrecorded_entries: int
     """Number of the ledger's entries, of any year, that the books and the VAT totals lack."""
     unknown_rows: list[str]
     """The year's documents with rows that are unknown, and so are booked without VAT."""
+    reverse_charge: list[VatRow] = field(default_factory=list)
+    """The purchases of category AE in `vat`, with the VAT that the community owes as the buyer.
+
+    The same amount is input VAT, so it is payable only as far as it is not deductible.
+    """
 
 
 def compute_result(records: Records, year: int) -> YearResult:
@@ -107,13 +115,18 @@ def compute_result(records: Records, year: int) -> YearResult:
     ]
     lost = Counter[int]()
     deductions = Deductions(
-        records.settings, records.own_documents, records.write_offs, records.facts
+        records.settings, records.own_documents, records.reductions, records.facts
     )
     for item in deductions.list_lost():
         lost[item.day.year] += item.total.vat_cents
     if lost_cents := lost[year]:
         rows.append(ResultRow(Account.INPUT_VAT, "", -lost_cents))
-    vat = _sum_vat(records, year)
+    vat = _sum_vat(_list_vat(records, year))
+    reverse_charge = _sum_vat(
+        _build_row(document, total)
+        for _, _, document in records.documents_of_year(year)
+        for total in list_reverse_charges(records.settings, document)
+    )
     payable_cents = sum(row.vat_cents * (1 if row.side == "sales" else -1) for row in vat)
     documents = [item.document for item in records.own_documents]
     return YearResult(
@@ -141,6 +154,7 @@ def compute_result(records: Records, year: int) -> YearResult:
         vat=vat,
         vat_payable_cents=payable_cents + lost_cents,
         balances=_compute_balances(records, year, sum(lost[key] for key in lost if key < year)),
+        reverse_charge=reverse_charge,
     )
 
 
@@ -148,28 +162,34 @@ def _net_income(document: Document) -> int:
     return sign_of(document) * document.net_cents * (1 if document.kind == "invoice" else -1)
 
 
-def _sum_vat(records: Records, year: int) -> list[VatRow]:
-    totals: dict[tuple[Side, str, int], list[int]] = defaultdict(lambda: [0, 0])
-    side: Side
+def _list_vat(records: Records, year: int) -> Iterator[VatRow]:
+    """Yield the amounts of the year's documents, reductions and other entries."""
     for _, _, document in records.documents_of_year(year):
-        side = "sales" if document.kind == "invoice" else "purchases"
         for total in separate_untaxed(document).vat_totals:
-            sums = totals[side, total.vat.category, total.vat.rate_permille]
-            sums[0] += sign_of(document) * total.net_cents
-            sums[1] += sign_of(document) * total.vat_cents
-    for day, _, number, total in records.write_offs:
+            yield _build_row(document, total.multiply(sign_of(document)))
+    for day, _, number, total in records.reductions:
         if day.year == year:
-            side = "sales" if records.documents[number].document.kind == "invoice" else "purchases"
-            sums = totals[side, total.vat.category, total.vat.rate_permille]
-            sums[0] -= total.net_cents
-            sums[1] -= total.vat_cents
+            yield _build_row(records.documents[number].document, total.multiply(-1))
     for row in records.journal:
         entry = records.entries.get(row.voucher)
         if row.day.year == year and entry and entry.vat_permille:
             for side, sign, net, vat in _OTHER_ACCOUNTS:
-                sums = totals[side, "S", entry.vat_permille]
-                sums[0] += sign * row.change_of(net)
-                sums[1] += sign * row.change_of(vat)
+                amounts = sign * row.change_of(net), sign * row.change_of(vat)
+                yield VatRow(side, "S", entry.vat_permille, *amounts)
+
+
+def _build_row(document: Document, total: VatTotal) -> VatRow:
+    side: Side = "sales" if document.kind == "invoice" else "purchases"
+    vat = total.vat
+    return VatRow(side, vat.category, vat.rate_permille, total.net_cents, total.vat_cents)
+
+
+def _sum_vat(rows: Iterable[VatRow]) -> list[VatRow]:
+    totals: dict[tuple[Side, str, int], list[int]] = defaultdict(lambda: [0, 0])
+    for row in rows:
+        sums = totals[row.side, row.category, row.rate_permille]
+        sums[0] += row.net_cents
+        sums[1] += row.vat_cents
     order = sorted(totals, key=lambda key: (key[0] != "sales", -key[2], key[1]))
     return [VatRow(*key, *totals[key]) for key in order if any(totals[key])]
 

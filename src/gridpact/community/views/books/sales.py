@@ -22,7 +22,8 @@ from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.records import read_records, sign_of
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -84,6 +85,18 @@ class SalesStatement:
     def total(self, field: str) -> int:
         """Return the sum of a field of `Sale`, such as `open_cents`, over all sales."""
         return sum(getattr(sale, field) for sale in self.sales)
+
+    def list_notes(self, currency: str) -> list[Message]:
+        """Return the sentences that the seller needs for its own tax return."""
+        return [
+            Message(
+                "{amount} of {number} was written off. Correct any VAT in it in your own tax "
+                "return.",
+                amount=Money(cents * NANO_PER_CENT, currency),
+                number=number,
+            )
+            for number, cents in self.written_off.items()
+        ]
 
 
 def group_by_seller(office: Office) -> dict[str, list[MemberDocument]]:

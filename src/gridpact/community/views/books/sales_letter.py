@@ -68,18 +68,6 @@ def describe_balance(statement: SalesStatement, currency: str) -> Message | None
     return None
 
 
-def describe_write_offs(statement: SalesStatement, currency: str) -> list[Message]:
-    """Return a sentence for each invoice on which the organiser has written off a debt."""
-    return [
-        Message(
-            "{amount} of {number} was written off. Correct any VAT in it in your own tax return.",
-            amount=Money(cents * NANO_PER_CENT, currency),
-            number=number,
-        )
-        for number, cents in statement.written_off.items()
-    ]
-
-
 def compose_sales_statement(
     settings: Settings, statement: SalesStatement, seller: Party, today: date
 ) -> Letter:
@@ -98,7 +86,7 @@ def compose_sales_statement(
         tables.insert(0, _tabulate_buyers(sold))
     parts: list[Table | Message] = [table for table in tables if table.rows]
     parts = parts or [Message("No invoice was issued in your name for this period.")]
-    parts += describe_write_offs(statement, settings.currency)
+    parts += statement.list_notes(settings.currency)
     if balance := describe_balance(statement, settings.currency):
         parts.append(balance)
     period = name_period(statement.period, translator)

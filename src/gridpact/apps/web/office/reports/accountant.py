@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from datetime import date
 from typing import TYPE_CHECKING, Any
 
 from litestar import Response, get, post
@@ -10,6 +12,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.reports.adviser_form import apply_form, fill_form
 from gridpact.apps.web.office.reports.year import read_year, render_report
 from gridpact.apps.web.rendering import download, redirect
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
@@ -32,9 +35,7 @@ def show_export(request: WebRequest, program: FromPath[str]) -> Response[Any]:
     chart = request.query_params.get("chart")
     if program not in CHARTS or chart not in (None, *CHARTS[program]):
         raise NotFoundException
-    stored = read_table_text(get_context(request).folder.path, program)
-    text = read_chart(program, chart) if chart else stored
-    return _render(request, program, Form({"text": text, "seen": compute_digest(stored)}))
+    return _render(request, program, chart=chart)
 
 
 @get("/reports/accountant/{program:str}/file", sync_to_thread=True)
@@ -50,23 +51,29 @@ def download_export(request: WebRequest, program: FromPath[str]) -> Response[Any
 
 @post("/reports/accountant/{program:str}", sync_to_thread=True)
 def save_table(request: WebRequest, program: FromPath[str]) -> Response[Any]:
-    """Replace the table of accounts."""
+    """Replace the table of accounts with its text, or change the accountant's numbers in it."""
     if program not in CHARTS:
         raise NotFoundException
-    form, path = (
-        get_form(request),
-        f"/office/reports/accountant/{program}?year={read_year(request)}",
-    )
-    form.read_text("text", required=True, max_length=TEXT_MAX, multiline=True)
-    if form.is_valid:
-        action = SaveAccountTable(program, form.values["text"].replace("\r\n", "\n"))
-        try:
-            outcome = perform(request, action, form.values.get("seen", ""))
-        except InputError as error:
-            form.problems += error.problems
+    form, path = get_form(request), f"/office/reports/accountant/{program}"
+    has_numbers = form.read_flag("numbers")
+    try:
+        if has_numbers:
+            text = apply_form(form, _read_stored(request, program), program)
         else:
-            return redirect(request, path, outcome.summary)
-    return _render(request, program, form)
+            form.read_text("text", required=True, max_length=TEXT_MAX, multiline=True)
+            text = form.values.get("text", "").replace("\r\n", "\n")
+        if form.is_valid:
+            outcome = perform(request, SaveAccountTable(program, text), form.values.get("seen", ""))
+            return redirect(request, f"{path}?year={read_year(request)}", outcome.summary)
+    except InputError as error:
+        form.problems += error.problems
+    if has_numbers:
+        return _render(request, program, numbers=form)
+    return _render(request, program, table=form)
+
+
+def _read_stored(request: WebRequest, program: str) -> str:
+    return read_table_text(get_context(request).folder.path, program)
 
 
 def _list_periods(request: WebRequest) -> dict[str, str]:
@@ -89,7 +96,24 @@ def _export(request: WebRequest, program: str) -> AccountantFile:
     return export_bookings(finances.office, finances.records, program, _read_period(request))
 
 
-def _render(request: WebRequest, program: str, form: Form) -> Response[Any]:
+def _render(
+    request: WebRequest,
+    program: str,
+    *,
+    chart: str | None = None,
+    table: Form | None = None,
+    numbers: Form | None = None,
+) -> Response[Any]:
+    """Show the page with a form that was rejected, or with the text of an included chart."""
+    stored, translator = _read_stored(request, program), get_context(request).translator
+    text, seen = read_chart(program, chart) if chart else stored, compute_digest(stored)
+    with suppress(InputError):  # An invalid table can only be edited as text.
+        numbers = numbers or fill_form(stored, program)
+        numbers.values.setdefault("seen", seen)
+        if chart:  # The accountant's numbers hold for any chart.
+            text = apply_form(numbers, text, program)
+    table = table or Form({"text": text, "seen": seen})
+    months = {str(n): translator.format_month(date(2000, n, 1), year=False) for n in range(1, 13)}
     try:
         file, problems = _export(request, program), []
     except InputError as error:
@@ -97,10 +121,12 @@ def _render(request: WebRequest, program: str, form: Form) -> Response[Any]:
     return render_report(
         request,
         "accountant",
-        status=200 if form.is_valid else 422,
+        status=200 if table.is_valid and (not numbers or numbers.is_valid) else 422,
         program=program,
         charts=CHARTS[program],
-        form=form,
+        form=table,
+        numbers=numbers,
+        months=months,
         choice=Form({"period": _read_period(request)}),
         periods=_list_periods(request),
         file=file,

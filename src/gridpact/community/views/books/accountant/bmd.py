@@ -6,8 +6,12 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.journal import Account
-from gridpact.community.views.books.accountant.bookings import REVERSE_CHARGE, compute_vat
-from gridpact.community.views.books.accountant.cells import ENCODING, fit_text, format_cents
+from gridpact.community.views.books.accountant.cells import (
+    ENCODING,
+    fit_text,
+    format_cents,
+    format_period,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,22 +38,22 @@ def _format_row(row: Row, table: BmdTable) -> str:
     accounts, cents = (row.account, row.counter), amount.net_cents
     if booking.counter is Account.MEMBERS:
         accounts, cents = (row.counter, row.account), -amount.gross_cents
-    rate_permille, vat_cents = amount.rate_permille, amount.vat_cents
-    if amount.tax_case.startswith(REVERSE_CHARGE):
-        rate_permille = 10 * table.reverse_charge_percent
-        owed_cents = compute_vat(abs(amount.net_cents), rate_permille)
-        vat_cents = -owed_cents if amount.net_cents > 0 else owed_cents
+    if amount.is_reverse_charge and not amount.rate_permille:  # The tax profile has no rate.
+        amount = amount._replace(rate_permille=10 * table.reverse_charge_percent)
+    # BMD wants the VAT that the buyer owes with the sign of output VAT.
+    vat_cents = amount.vat_cents - amount.owed_cents
     # Only the sign decides between debit and credit. A cancellation stays on its document's side.
     sides = {"invoice": _DEBIT, "credit_note": _CREDIT}
     day = f"{booking.day:%d.%m.%Y}"
+    period = f" {format_period(*booking.supply)}" if booking.supply else ""
     cells = (
         *("0", *accounts, booking.voucher, day, day, table.symbols[booking.kind]),
         sides.get(booking.kind, _DEBIT if cents > 0 else _CREDIT),
-        str(Decimal(rate_permille) / 10).replace(".", ",") if row.key else "",
+        str(Decimal(amount.rate_permille) / 10).replace(".", ",") if row.key else "",
         str(row.key or ""),
         format_cents(cents),
         format_cents(vat_cents) if row.key else "",
-        fit_text(booking.text, 255),
+        fit_text(booking.text, 255 - len(period)) + period,
         booking.invoice,
     )
     return ";".join(cells)

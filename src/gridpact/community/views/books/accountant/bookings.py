@@ -8,29 +8,31 @@ from __future__ import annotations
 
 from collections import defaultdict
 from datetime import date
-from decimal import Decimal
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.database.invoices import find_account
 from gridpact.community.database.journal import Account
+from gridpact.community.database.opening_balances import OPENING_BALANCE, name_opening_balance
 from gridpact.community.findings import build_stop
-from gridpact.community.views.books.input_vat import Deductions
+from gridpact.community.invoicing.types import Vat, VatTotal
+from gridpact.community.views.books import labels
+from gridpact.community.views.books.accountant.tax_cases import Amount, build_amount, name_rate_case
+from gridpact.community.views.books.input_vat import Deductions, compute_vat
 from gridpact.community.views.books.records import separate_untaxed, sign_of
+from gridpact.community.views.books.reverse_charge import add_owed_vat
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
-from gridpact.core.units import floor_divide
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from gridpact.community.database.journal import JournalRow
     from gridpact.community.database.other_entries import Entry
-    from gridpact.community.invoicing.types import Document, Vat, VatTotal
+    from gridpact.community.invoicing.types import Document
+    from gridpact.community.settings import Settings
     from gridpact.community.views.books.records import Records
 
 VAT_ACCOUNTS = (Account.OUTPUT_VAT, Account.INPUT_VAT)
-REVERSE_CHARGE = "purchases_reverse_charge"
-NO_DEDUCTION = f"{REVERSE_CHARGE}_no_deduction"
 _COUNTERS = (Account.MEMBERS, Account.BANK, Account.CASH)
 """The accounts that take the gross amount, in order of preference."""
 _OTHERS = (Account.OTHER_INCOME, Account.OTHER_COSTS)
@@ -44,25 +46,6 @@ class Pair(NamedTuple):
     account: Account
     counter: Account
     reference: str = ""
-
-
-class Amount(NamedTuple):
-    """A change of an account, with its VAT. A debit is positive."""
-
-    net_cents: int
-    vat_cents: int = 0
-    tax_case: str = ""
-    """The name of the VAT treatment in the table of accounts; empty if there is no VAT to book."""
-    rate_permille: int = 0
-
-    @property
-    def gross_cents(self) -> int:
-        """The amount with its VAT, by which the counter account changes in the other direction."""
-        return self.net_cents + self.vat_cents
-
-    def times(self, sign: int) -> Amount:
-        """Return the amount, or its opposite for a sign of -1."""
-        return self._replace(net_cents=sign * self.net_cents, vat_cents=sign * self.vat_cents)
 
 
 class Booking(NamedTuple):
@@ -79,6 +62,10 @@ class Booking(NamedTuple):
     """The number of the document that a payment or write-off settles; otherwise empty."""
     category: str
     text: str
+    supply: tuple[date, date] | None = None
+    """The first and the last day of the period that a document bills."""
+    is_opening: bool = False
+    """Whether this is an opening balance, so that a carry-forward account replaces `account`."""
 
 
 def list_bookings(records: Records, first_day: date, last_day: date) -> list[Booking]:
@@ -87,17 +74,22 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     Raises:
         InputError: the journal has VAT that belongs to no amount.
     """
+    openings = {
+        row.reference: name_opening_balance(row.member)
+        for row in records.journal
+        if row.text == OPENING_BALANCE and row.member
+    }
     vouchers: dict[tuple[date, str], list[JournalRow]] = defaultdict(list)
     for row in records.journal:
         if first_day <= row.day <= last_day:
-            vouchers[row.day, row.voucher].append(row)
+            vouchers[row.day, row.voucher or openings.get(row.reference, "")].append(row)
     deductions = Deductions(
-        records.settings, records.own_documents, records.write_offs, records.facts
+        records.settings, records.own_documents, records.reductions, records.facts
     )
     write_offs = defaultdict(list)
-    for day, voucher, number, total in records.write_offs:
+    for day, voucher, number, total in records.reductions:
         period, _, supply = records.documents[number]
-        amount = _build_amount(supply, total, may_deduct=deductions.is_allowed(period, day))
+        amount = build_amount(supply, total, may_deduct=deductions.is_allowed(period, day))
         pair = Pair(Account.WRITE_OFFS, Account.MEMBERS, supply.reference)
         write_offs[day, voucher].append((pair, amount.times(supply.sign)))
     # Later documents and changes of name must not change the file of a finished period.
@@ -112,9 +104,11 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     for (day, voucher), rows in vouchers.items():
         pairs, taxed = _sum_pairs(rows), list[tuple[Pair, Amount]]()
         issued, entry = records.documents.get(voucher), records.entries.get(voucher)
+        is_opening = rows[0].text == OPENING_BALANCE
+        note = labels.OPENING.translate(records.settings.language) if is_opening else rows[0].text
         if issued and not issued.document.organiser:
             may_deduct = deductions.is_allowed(issued.period, day)
-            taxed += _take_document(pairs, issued.document, may_deduct=may_deduct)
+            taxed += _take_document(pairs, records.settings, issued.document, may_deduct=may_deduct)
         elif lost := write_offs.get((day, voucher)):
             taxed += _take_write_off(pairs, lost)
         elif entry:
@@ -131,22 +125,25 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
                 continue
             member = records.owners.get(pair.reference, "")
             category = entry.category if entry and not member else ""
-            details = [category, entry.text if entry else rows[0].text]
+            details = [category, entry.text if entry else note]
             if member:
                 details = [names[member]]
             document = issued.document if issued and index < len(taxed) else None
+            settled = openings.get(pair.reference) or _find_number(versions[pair.reference], day)
             bookings.append(
                 Booking(
                     day=day,
                     voucher=voucher,
-                    kind=_find_kind(pair, document),
+                    kind="other" if is_opening else _find_kind(pair, document),
                     account=pair.account,
                     counter=pair.counter,
                     amount=amount,
                     member=member,
-                    invoice="" if issued else _find_number(versions[pair.reference], day),
+                    invoice="" if issued or is_opening else settled,
                     category=category,
                     text=" ".join(filter(None, [voucher, *details])),
+                    supply=_find_supply(document),
+                    is_opening=is_opening,
                 )
             )
     moves = _list_reclassifications(records, deductions, names)
@@ -154,18 +151,11 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     return sorted(bookings, key=lambda item: item.day)
 
 
-def name_rate_case(side: str, rate_permille: int) -> str:
-    """Return the tax case of sales or purchases with VAT.
-
-    >>> name_rate_case("sales", 200), name_rate_case("purchases", 78)
-    ('sales_20', 'purchases_7_8')
-    """
-    return f"{side}_{Decimal(rate_permille) / 10}".replace(".", "_")
-
-
-def compute_vat(net_cents: int, rate_permille: int) -> int:
-    """Return the VAT on a net amount, rounded as on a document."""
-    return floor_divide(net_cents * rate_permille + 500, 1000)
+def _find_supply(document: Document | None) -> tuple[date, date] | None:
+    """Return a document's period, also for its corrections, since an invoice has only one."""
+    if document is None or document.purpose == "penalties":
+        return None
+    return document.first_day, document.last_day
 
 
 def _find_number(versions: Sequence[Document], day: date) -> str:
@@ -186,12 +176,14 @@ def _sum_pairs(rows: Iterable[JournalRow]) -> dict[Pair, int]:
 
 
 def _take_document(
-    pairs: dict[Pair, int], document: Document, *, may_deduct: bool
+    pairs: dict[Pair, int], settings: Settings, document: Document, *, may_deduct: bool
 ) -> Iterator[tuple[Pair, Amount]]:
     """Take a document's amounts out of `pairs`, and yield them by account and VAT rate."""
     document, is_sale = separate_untaxed(document), document.kind == "invoice"
     sign = sign_of(document) * (-1 if is_sale else 1)
     vat_account = Account.OUTPUT_VAT if is_sale else Account.INPUT_VAT
+    # The tax key of a purchase under reverse charge posts the VAT on both accounts.
+    pairs.pop(Pair(Account.OUTPUT_VAT, Account.INPUT_VAT), None)
     for total in document.vat_totals:
         nets: dict[Pair, int] = defaultdict(int)
         for line in document.lines:
@@ -200,11 +192,9 @@ def _take_document(
                 nets[pair] += line.net_cents
                 pairs[pair] -= sign * line.net_cents
         pairs[Pair(vat_account, Account.MEMBERS, document.reference)] -= sign * total.vat_cents
-        case = _name_case(total.vat, is_sale=is_sale, may_deduct=may_deduct)
-        for pair, amount in _split_exactly(nets, total.vat.rate_permille):
-            # VAT that cannot be deducted is a part of the cost.
-            booked = amount._replace(tax_case=case) if case else Amount(amount.gross_cents)
-            yield pair, booked.times(sign)
+        for pair, part in _split_exactly(nets, total.vat):
+            with_rate = add_owed_vat(settings, document, part)
+            yield pair, build_amount(document, with_rate, may_deduct=may_deduct).times(sign)
 
 
 def _take_write_off(
@@ -236,47 +226,32 @@ def _list_reclassifications(
                 kind="credit_note",
                 account=Account.ENERGY_PURCHASES,
                 counter=Account.MEMBERS,
-                amount=_build_amount(document, total, may_deduct=sign < 0).times(sign),
+                amount=build_amount(document, total, may_deduct=sign < 0).times(sign),
                 member=member,
                 invoice="",
                 category="",
                 text=f"{document.number} {names[member]}",
+                # With a date of supply, DATEV would move a later change into the earlier period.
+                supply=_find_supply(document) if day == document.issued else None,
             )
 
 
-def _build_amount(document: Document, total: VatTotal, *, may_deduct: bool) -> Amount:
-    """Return a total with its tax case. VAT that cannot be deducted is a part of the cost."""
-    case = _name_case(total.vat, is_sale=document.kind == "invoice", may_deduct=may_deduct)
-    amount = Amount(total.net_cents, total.vat_cents, case, total.vat.rate_permille)
-    return amount if case else Amount(amount.gross_cents)
-
-
-def _name_case(vat: Vat, *, is_sale: bool, may_deduct: bool) -> str:
-    if is_sale:
-        names = {"E": "sales_exempt", "AE": "sales_reverse_charge", "O": ""}
-        return names.get(vat.category, name_rate_case("sales", vat.rate_permille))
-    if vat.category == "AE":
-        return REVERSE_CHARGE if may_deduct else NO_DEDUCTION
-    is_deducted = vat.category == "S" and may_deduct
-    return name_rate_case("purchases", vat.rate_permille) if is_deducted else ""
-
-
-def _split_exactly(nets: dict[Pair, int], rate_permille: int) -> list[tuple[Pair, Amount]]:
+def _split_exactly(nets: dict[Pair, int], vat: Vat) -> list[tuple[Pair, VatTotal]]:
     """Split the total of one VAT rate among accounts, so that each part's VAT follows from it.
 
     A document rounds its VAT once, but DATEV calculates it for each booking. If the two would
     differ, the first account takes the total and passes on the others' parts with their VAT.
     """
 
-    def with_vat(net_cents: int) -> Amount:
-        return Amount(net_cents, compute_vat(net_cents, rate_permille), rate_permille=rate_permille)
+    def with_vat(net_cents: int) -> VatTotal:
+        return VatTotal(vat, net_cents, compute_vat(net_cents, vat.rate_permille))
 
     parts = [(pair, with_vat(cents)) for pair, cents in nets.items()]
     total = with_vat(sum(nets.values()))
     if sum(amount.vat_cents for _, amount in parts) == total.vat_cents:
         return parts
     (first, _), *others = parts
-    return [(first, total), *((first, amount.times(-1)) for _, amount in others), *others]
+    return [(first, total), *((first, amount.multiply(-1)) for _, amount in others), *others]
 
 
 def _take_entry(pairs: dict[Pair, int], entry: Entry) -> Iterator[tuple[Pair, Amount]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import unicodedata
+from datetime import date
 from decimal import Decimal
 
 ENCODING = "cp1252"
@@ -15,6 +16,15 @@ def format_cents(cents: int) -> str:
     '-1234,05'
     """
     return str(Decimal(cents).scaleb(-2)).replace(".", ",")
+
+
+def format_period(first_day: date, last_day: date) -> str:
+    """Return a period of supply.
+
+    >>> format_period(date(2026, 9, 1), date(2026, 9, 30))
+    '01.09.2026-30.09.2026'
+    """
+    return f"{first_day:%d.%m.%Y}-{last_day:%d.%m.%Y}"
 
 
 def fit_text(text: str, length: int) -> str:

@@ -6,8 +6,12 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import build_stop
-from gridpact.community.views.books.accountant.bookings import REVERSE_CHARGE
-from gridpact.community.views.books.accountant.cells import ENCODING, fit_text, format_cents
+from gridpact.community.views.books.accountant.cells import (
+    ENCODING,
+    fit_text,
+    format_cents,
+    format_period,
+)
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 
@@ -15,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from datetime import datetime
 
+    from gridpact.community.views.books.accountant.bookings import Booking
     from gridpact.community.views.books.accountant.numbering import Row
     from gridpact.community.views.books.accountant.table import DatevTable
 
@@ -86,7 +91,6 @@ def _find_fiscal_start(table: DatevTable, day: date) -> date:
 
 def _format_row(row: Row, table: DatevTable) -> str:
     booking, amount = row.booking, row.booking.amount
-    is_reverse_charge = amount.tax_case.startswith(REVERSE_CHARGE)
     values = {
         # DATEV takes the VAT out of the gross amount. The key belongs to the Gegenkonto.
         "Umsatz (ohne Soll/Haben-Kz)": format_cents(abs(amount.gross_cents)),
@@ -98,7 +102,25 @@ def _format_row(row: Row, table: DatevTable) -> str:
         # DATEV clears an open item with a payment that has the same number here.
         "Belegfeld 1": f'"{booking.invoice or booking.voucher}"',
         "Buchungstext": f'"{fit_text(booking.text, 60)}"',
-        "Sachverhalt L+L": str(table.reverse_charge_case or "") if is_reverse_charge else "",
+        "Sachverhalt L+L": str(table.reverse_charge_case or "") if amount.is_reverse_charge else "",
         "Festschreibung": "0",  # An empty field would lock the whole batch.
     }
-    return ";".join((_EMPTY_ROW | values).values())
+    return ";".join((_EMPTY_ROW | values | _format_supply(booking, table)).values())
+
+
+def _format_supply(booking: Booking, table: DatevTable) -> dict[str, str]:
+    """Return the fields for a document's period of supply. Source: [DATEVSUPPLY]."""
+    if booking.supply is None:
+        return {}
+    values = {
+        "Beleginfo - Art 1": '"Leistungszeitraum"',
+        "Beleginfo - Inhalt 1": f'"{format_period(*booking.supply)}"',
+    }
+    if table.supply_dates:
+        # DATEV allows no date of supply after the document's date.
+        supplied = min(booking.supply[1], booking.day)
+        # Output VAT arises with the supply, but input VAT is deductible only with the document.
+        taxed = supplied if booking.kind == "invoice" else booking.day
+        values["Leistungsdatum"] = f"{supplied:%d%m%Y}"
+        values["Datum Zuord. Steuerperiode"] = f"{taxed:%d%m%Y}"
+    return values

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import re
 from calendar import monthrange
-from dataclasses import dataclass
-from datetime import date
+from dataclasses import dataclass, replace
+from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.community import clock
-from gridpact.community.database.journal import Account
+from gridpact.community.database.journal import Account, JournalRow
+from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.findings import Finding, Level
 from gridpact.community.views.books.accountant.bmd import write_bmd
-from gridpact.community.views.books.accountant.bookings import REVERSE_CHARGE, list_bookings
+from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.accountant.datev import check_batch, write_datev
 from gridpact.community.views.books.accountant.numbering import number_bookings
 from gridpact.community.views.books.accountant.table import (
@@ -22,6 +23,7 @@ from gridpact.community.views.books.accountant.table import (
     parse_table,
     read_table_text,
 )
+from gridpact.community.views.books.money_accounts import list_money_accounts
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -55,7 +57,7 @@ def export_bookings(office: Office, records: Records, program: str, period: str)
     """
     table = parse_table(read_table_text(office.folder, program), program)
     days = _parse_period(period)
-    bookings = list_bookings(records, *days)
+    bookings = list_bookings(_add_opening_balances(office, records), *days)
     if office.is_rehearsal:
         mark = Message("Rehearsal", context="column").translate(office.settings.language)
         bookings = [item._replace(text=f"{mark}: {item.text}") for item in bookings]
@@ -74,10 +76,31 @@ def export_bookings(office: Office, records: Records, program: str, period: str)
         text = Message(
             "The file has placeholders for the numbers of the consultant and the client. Ask the "
             "accountant for them, and enter them in the table of accounts."
+        ).in_browser(
+            Message(
+                "The file has placeholders for the numbers of the consultant and the client. Ask "
+                "the accountant for them, and enter them below."
+            )
         )
         findings.append(Finding("datev_numbers_missing", Level.WARNING, text))
     content = write_datev(rows, table, days, office.settings.currency, clock.now(office))
     return AccountantFile(f"EXTF_Buchungsstapel_{period}.csv", content, len(rows), findings)
+
+
+def _add_opening_balances(office: Office, records: Records) -> Records:
+    """Return the records with rows for the balances with which the bank and the cash began."""
+    rows, duplicates = [], set()
+    for money in list_money_accounts(office, records):
+        duplicates |= {money.duplicate} - {""}
+        if cents := money.opening_cents:
+            day, voucher = money.start, f"opening-{money.number[-4:] or money.account}"
+            # A balance at the end of a year opens the next one, unless that year has entries.
+            if (day.month, day.day) == (12, 31) and all(x.day > day for x in money.movements):
+                day += timedelta(days=1)
+            accounts = money.account, Account.NEUTRAL
+            rows.append(JournalRow(0, day, *accounts, cents, voucher, "", "", OPENING_BALANCE))
+    rows += (row for row in records.journal if row.voucher not in duplicates)
+    return replace(records, journal=rows)
 
 
 def _parse_period(period: str) -> tuple[date, date]:
@@ -103,12 +126,19 @@ def _check_books(
             count=len(waiting),
         )
         yield Finding("export_provisional", Level.WARNING, text)
-    amounts = [item.amount for item in bookings if item.amount.tax_case.startswith(REVERSE_CHARGE)]
-    if amounts:
-        cents = sum(amount.net_cents for amount in amounts)
+    if amounts := [item.amount for item in bookings if item.amount.is_reverse_charge]:
+        currency = records.settings.currency
         text = Message(
-            "The community owes the VAT on purchases of {amount} under reverse charge. Ask the "
-            "accountant to check that the import books it, and in the right line of the return.",
-            amount=Money(cents * NANO_PER_CENT, records.settings.currency),
+            "The community owes {vat} of VAT on purchases of {amount} under reverse charge. Ask "
+            "the accountant to check that the import books it, and in the right line of the "
+            "return.",
+            vat=Money(sum(item.owed_cents for item in amounts) * NANO_PER_CENT, currency),
+            amount=Money(sum(item.net_cents for item in amounts) * NANO_PER_CENT, currency),
         )
         yield Finding("reverse_charge_exported", Level.WARNING, text)
+    if any(item.is_opening for item in bookings):
+        text = Message(
+            "The file books opening balances, with vouchers that begin with “opening”. If the "
+            "accountant's books have these balances already, the accountant must delete them."
+        )
+        yield Finding("opening_balances_exported", Level.NOTE, text)

@@ -52,6 +52,8 @@ def number_bookings(bookings: Iterable[Booking], table: AccountTable, file: str)
 
 
 def _find_number(table: AccountTable, booking: Booking, account: Account) -> str:
+    if booking.is_opening and account is booking.account:
+        return table.find_carry_forward(booking.counter)
     number = table.accounts.get(account, "")
     if account is Account.MEMBERS and number and table.account_per_member:
         return str(int(number) + int(booking.member.removeprefix("m")))

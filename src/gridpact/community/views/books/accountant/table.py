@@ -9,7 +9,7 @@ import re
 import tomllib
 from difflib import get_close_matches
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, get_args
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 
 import msgspec
 from msgspec import Meta
@@ -54,6 +54,8 @@ class AccountTable(msgspec.Struct, forbid_unknown_fields=True, frozen=True, kw_o
     accounts: dict[str, Number]
     vat: dict[str, TaxCase] = {}
     categories: dict[str, Number] = {}
+    carry_forward: dict[Literal["members", "bank", "cash"], Number] = {}
+    """The counter account of each account's opening balance."""
     account_length: Annotated[int, Meta(ge=4, le=8)] = 4
     account_per_member: bool = False
     known_keys: ClassVar[dict[int, str]]
@@ -62,6 +64,16 @@ class AccountTable(msgspec.Struct, forbid_unknown_fields=True, frozen=True, kw_o
     def has_member_length(self, digits: int) -> bool:
         """Return whether a personal account's number may have so many digits."""
         return self.account_length < digits <= 9
+
+    def find_carry_forward(self, account: Account) -> str:
+        """Return the counter account of an opening balance. Tables of version 0.3 name none."""
+        numbers: dict[str, Number] = dict(self.carry_forward.items())
+        usual = self.get_usual_carry_forward(account).ljust(self.account_length, "0")
+        return str(numbers.get(account, usual))
+
+    def get_usual_carry_forward(self, account: Account) -> str:
+        """Return the carry-forward account of the Austrian chart, which has one for all."""
+        return "9800"
 
     def find_automatic(self, number: str) -> str:
         """Return the tax case that an account books by itself, or an empty text."""
@@ -79,6 +91,8 @@ class DatevTable(AccountTable, frozen=True, kw_only=True):
     chart: Annotated[str, Meta(pattern=r"^([0-9]{2})?\Z")] = ""
     first_month: Annotated[int, Meta(ge=1, le=12)] = 1
     reverse_charge_case: Annotated[int, Meta(ge=1, le=999)] | None = None
+    supply_dates: bool = True
+    """Whether DATEV books a document in the period of its supply (Leistungsdatum)."""
     known_keys: ClassVar[dict[int, str]] = {
         2: "sales_7",
         3: "sales_19",
@@ -93,12 +107,19 @@ class DatevTable(AccountTable, frozen=True, kw_only=True):
         """Return whether a personal account's number may have so many digits."""
         return digits == self.account_length + 1
 
+    def get_usual_carry_forward(self, account: Account) -> str:
+        """Return the carry-forward account of the German charts, or of the Austrian SKR 07."""
+        if self.chart == "07":
+            return super().get_usual_carry_forward(account)
+        return "9008" if account is Account.MEMBERS else "9000"
+
 
 class BmdTable(AccountTable, frozen=True, kw_only=True):
     """The table for BMD NTCS."""
 
     symbols: dict[Kind, Annotated[str, Meta(pattern=r"^[A-Z0-9]{1,4}\Z")]]
-    reverse_charge_percent: Annotated[int, Meta(ge=1, le=99)]
+    reverse_charge_percent: Annotated[int, Meta(ge=1, le=99)] = 20
+    """The rate owed under reverse charge if the tax profile has no rate at all."""
     known_keys: ClassVar[dict[int, str]] = {
         1: r"sales_[\d_]+",
         2: r"purchases_[\d_]+",
@@ -187,6 +208,7 @@ def _check_numbers(table: AccountTable) -> Iterator[tuple[str, Message]]:
     # A category may have any VAT, so its account is checked for each booking.
     entries: list[tuple[str, Number, str | None]] = [
         *((f"accounts.{name}", number, "") for name, number in table.accounts.items()),
+        *((f"carry_forward.{name}", number, "") for name, number in table.carry_forward.items()),
         *((f"categories.{name}", number, None) for name, number in table.categories.items()),
     ]
     for case, section in table.vat.items():
