@@ -22,6 +22,7 @@ from random import Random
 from unittest.mock import patch
 
 from tests.properties import office_model as model
+from tests.properties.account_invariants import AccountChecker
 from tests.properties.office_model import CONSUMERS, DAYS, PLANT, POINTS, Entry, Transaction
 from tests.properties.office_requests import Clients
 
@@ -42,6 +43,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import format_member
 from gridpact.community.membership.sites import Site
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
+from gridpact.community.payments import cash
 from gridpact.community.payments.balances import (
     account_items,
     dues,
@@ -397,7 +399,7 @@ class Sequence:
             due = self.rng.choice(free)
             reference = due.item.reference
             [entry] = self.request(
-                lambda office: bookings.write_off(office, [reference], self.key, self.today),
+                lambda office: cash.write_off(office, [reference], self.key, self.today),
                 WriteOff([reference]),
             )
             open_cents = self.sum_open(lambda entry: entry.day <= self.read_until)[reference]
@@ -730,13 +732,16 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
                 patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
             )
         sequence, history = kind(seed, Path(home), counts), []
+        accounts = AccountChecker(sequence.folder)
         try:
             for _ in range(kind.steps):
                 event = sequence.rng.choice(sequence.list_events())
                 history.append(event.__name__)
                 sequence.pass_time()
                 event()
+                accounts.check()
             sequence.finish()
+            accounts.check()
         except Exception as error:
             error.add_note(f"seed {seed}, after: {', '.join(history)}")
             raise

@@ -21,7 +21,7 @@ from gridpact.community.payments.ledger_balances import (
     check_manual_bookings,
     update_ledger_balances,
 )
-from gridpact.community.payments.opening_balances import read_opening_balances
+from gridpact.community.payments.other_items import read_opening_balances
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT

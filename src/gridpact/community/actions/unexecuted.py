@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.payments import OUTDATED, check_unmatched_entries
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
-from gridpact.community.database.batches import insert_unexecuted
 from gridpact.community.database.connection import write_database
+from gridpact.community.database.orders import insert_unexecuted
 from gridpact.community.findings import Finding, Level
 from gridpact.community.payments.balances import read_owners
 from gridpact.community.payments.batches import find_outdated

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -25,6 +25,11 @@ class Attempt:
     """The statement row that returned the payment; None if it was not returned."""
     creditor: Creditor | None = None
     """The creditor of a direct debit, if it is known."""
+    batch_id: str = field(default="", compare=False)
+    file: str = field(default="", compare=False)
+    """The name of the SEPA file."""
+    booking: BankRow | None = field(default=None, compare=False)
+    """The statement row that has executed the payment; only `trace_attempts` sets it."""
 
 
 def drop_withdrawn(batches: Sequence[Batch], payments: Iterable[Payment]) -> list[Batch]:
@@ -113,7 +118,8 @@ def _pair(
         since, others = row.day if row else batch.day, ids - {item.end_to_end_id}
         returned = take(item, batch, since, others, is_return=True, needs_reason=row is None)
         if not is_marked[index] or (row and (returned or _is_execution(row, item, batch))):
-            attempts[index] = Attempt(item, batch.day, row is not None, returned, batch.creditor)
+            details = returned, batch.creditor, batch.id, batch.file, row
+            attempts[index] = Attempt(item, batch.day, row is not None, *details)
     return [attempts[index] for index in sorted(attempts)]
 
 

@@ -138,9 +138,8 @@ class BatchSums:
         if not evidence:
             return False
         attempts = trace_attempts(self._scanner.batches.values(), evidence)
-        # Compared by identity, because a retry's item equals the first one.
         return all(
-            any(attempt.item is item and attempt.is_booked for attempt in attempts[item.reference])
+            any(sent.batch_id == batch.id and sent.is_booked for sent in attempts[item.reference])
             for item in batch.items
         )
 

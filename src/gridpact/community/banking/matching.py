@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from heapq import nsmallest
 from itertools import groupby
@@ -67,6 +67,17 @@ class Similarity(NamedTuple):
     amount: bool
     name: float
     """Fraction of the words in the member's name that occur in the row's text."""
+
+
+class StoredItems(NamedTuple):
+    """An office's open items, with what a matcher needs to know besides their documents."""
+
+    items: Mapping[str, OpenItem]
+    set_offs: Mapping[str, int]
+    """The cents by reference that count as paid although no money has moved."""
+    ibans: Iterable[tuple[str, str]]
+    """Pairs of an IBAN and a member's id."""
+    own_iban: str
 
 
 Rule = Callable[[Evidence], bool]
@@ -143,19 +154,19 @@ class Matcher:
         documents: Sequence[Document],
         payments: Iterable[Payment],
         batches: Sequence[Batch],
-        ibans: Iterable[tuple[str, str]] = (),
-        sales_accounts: Sequence[OpenItem] = (),
-        set_offs: Iterable[tuple[str, int]] = (),
+        books: StoredItems | None = None,
     ) -> None:
-        """Index the items; `ibans` are (IBAN, member id) pairs besides those on documents.
-
-        `set_offs` are the cents by reference that count as paid although no money has moved.
-        """
-        self.items = open_items(documents) | {item.reference: item for item in sales_accounts}
-        accounts = {*ibans, *((item.member.iban, item.member.id) for item in self.items.values())}
+        """Index the items, which follow from the documents and payments unless `books` has them."""
+        payments = list(payments)
         own_iban = documents[-1].community.iban if documents else ""
+        books = books or StoredItems(open_items(documents, payments), {}, (), "")
+        self.items, self._set_offs = dict(books.items), books.set_offs
+        accounts = {
+            *books.ibans,
+            *((item.member.iban, item.member.id) for item in self.items.values()),
+        }
         aliases = list_qr_references(documents)
-        self.scanner = Scanner(self.items, batches, accounts, own_iban, aliases)
+        self.scanner = Scanner(self.items, batches, accounts, own_iban or books.own_iban, aliases)
         self.sums = BatchSums(self.scanner)
         self._by_member: dict[str, list[str]] = defaultdict(list)
         for item in sorted(self.items.values(), key=lambda item: (item.due, item.reference)):
@@ -178,20 +189,19 @@ class Matcher:
             for document in documents
             if not document.cancels
             and (document.kind == "invoice") == (document.owed_cents + document.withheld_cents < 0)
-        } | {item.reference for item in sales_accounts}
+        } | {
+            reference
+            for reference, item in self.items.items()
+            if item.is_sales_account or (item.balance_type and item.owed_cents < 0)
+        }
         self._open_by_hint: dict[str | int, list[str]] | None = None
-        self._set_offs = dict(set_offs)
-        for reference, cents in self._set_offs.items():
-            self._apply(reference, cents)
         for payment in payments:
-            self.book(payment)
+            self._index(payment)
 
     def book(self, payment: Payment) -> None:
         """Add a payment to the paid amounts of the open items that it pays."""
-        self.sums.book(payment)
+        self._index(payment)
         for reference, cents in payment.parts:
-            self._booked[reference].append(cents)
-            self._rows[reference].append((payment.row, cents))
             self._apply(reference, cents)
 
     def reverse(self, payment: Payment) -> None:
@@ -344,6 +354,12 @@ class Matcher:
             return False
         is_settled = item.cents in self._booked[item.reference]
         return not is_settled and (item.reference, item.cents) not in payment.parts
+
+    def _index(self, payment: Payment) -> None:
+        self.sums.book(payment)
+        for reference, cents in payment.parts:
+            self._booked[reference].append(cents)
+            self._rows[reference].append((payment.row, cents))
 
     def _apply(self, reference: str, cents: int) -> None:
         if reference in self.items:

@@ -1,19 +1,27 @@
-"""Tables of bank entries, of their bookings to payment references, and of confirmed refunds."""
+"""Tables of bank entries, of their bookings to members' accounts, and of confirmed refunds."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import astuple, dataclass, fields, replace
+from dataclasses import astuple, dataclass, fields
 from datetime import date
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.banking.items import BankRow, Payment
-from gridpact.community.database.journal import CORRECTION, REVERSAL, Account, post
-from gridpact.community.database.sales import credit_sellers, select_seller
+from gridpact.community.database.accounts import (
+    AccountEntry,
+    EntryType,
+    insert_entries,
+    insert_reference,
+    reverse_entries,
+)
+from gridpact.community.database.journal import REVERSAL, Account, post
+from gridpact.community.database.opening_balances import parse_account_reference
+from gridpact.community.database.sales import credit_sellers
 from gridpact.community.database.write_offs import (
-    is_taxed,
-    register_write_off,
+    insert_write_off,
+    reverse_write_off,
     update_write_off_vat,
 )
 
@@ -48,7 +56,7 @@ class State(StrEnum):
 PENDING = frozenset({State.UNMATCHED, State.UNDONE, State.POSSIBLE_DUPLICATE})
 """States that wait for a person's decision."""
 SETTLED = frozenset({State.BOOKED, State.IGNORED, State.WRITE_OFF})
-_ROW_COLUMNS = [field.name for field in fields(BankRow) if field.name != "is_transfer"]
+_ROW_COLUMNS = [field.name for field in fields(BankRow)]
 _COLUMNS = ["id", "state", "settled_batch", "similar_id", *_ROW_COLUMNS]
 _NAMES, _MARKS = ", ".join(_COLUMNS), ", ".join("?" * len(_COLUMNS))
 _UPDATES = ", ".join(f"{name} = excluded.{name}" for name in _COLUMNS[1:])
@@ -76,9 +84,21 @@ class Entry:
         return f"E{self.id}"
 
     @property
+    def type(self) -> EntryType:
+        """Whether this is a write-off, cash, or a payment through the bank; also if undone."""
+        if self.row.text == WRITTEN_OFF and not self.row.place:
+            return EntryType.WRITE_OFF
+        return EntryType.CASH if self.is_cash else EntryType.PAYMENT
+
+    @property
     def is_cash(self) -> bool:
         """Whether a member paid or was paid in cash."""
         return self.row.place == CASH
+
+    @property
+    def settles_without_money(self) -> bool:
+        """Whether this is a write-off that has not been undone."""
+        return self.state is State.WRITE_OFF
 
     @property
     def is_from_bank(self) -> bool:
@@ -86,22 +106,28 @@ class Entry:
         return self.state not in {State.WRITE_OFF, State.VOID} and not self.is_cash
 
 
-def select_entries(db: Connection) -> dict[int, Entry]:
-    """Return all bank entries, cash payments and write-offs by id, in the order of storage."""
+def select_entries(db: Connection, condition: str = "1") -> dict[int, Entry]:
+    """Return the bank entries, cash payments and write-offs by id, in the order of storage.
+
+    Args:
+        condition: SQL that selects the entries by their `id`.
+    """
     parts = defaultdict(list)
-    for entry_id, reference, cents in db.execute("SELECT * FROM bookings ORDER BY rowid"):
+    for entry_id, reference, cents in db.execute(
+        "SELECT id, reference, -sum(cents) FROM"  # noqa: S608 - no input in it
+        " (SELECT voucher_id AS id, id AS position, reference, cents FROM valid_entries"
+        " WHERE voucher_id IS NOT NULL AND type != 'sale')"
+        f" WHERE {condition} GROUP BY id, reference ORDER BY min(position)"
+    ):
         parts[entry_id].append((reference, cents))
-    marks = db.execute("SELECT * FROM bank_transfers")
-    entries, transfers = {}, {mark[0] for mark in marks}
-    for record in db.execute("SELECT * FROM bank_entries ORDER BY id"):
-        values: list[Any] = [
-            *(record[name] for name in _ROW_COLUMNS[1:]),
-            record["id"] in transfers,
-        ]
-        row = BankRow(date.fromisoformat(record["day"]), *values)
-        payment = Payment(row, tuple(parts[record["id"]]), record["settled_batch"] or "")
-        entry = Entry(record["id"], State(record["state"]), payment, record["similar_id"])
-        entries[entry.id] = entry
+    entries = {}
+    query = f"SELECT {_NAMES} FROM voucher_list WHERE {condition} ORDER BY id"  # noqa: S608
+    for key, state, batch, similar_id, day, *values, is_transfer in db.execute(query):
+        details: list[Any] = [*values, bool(is_transfer)]
+        payment = Payment(
+            BankRow(date.fromisoformat(day), *details), tuple(parts[key]), batch or ""
+        )
+        entries[key] = Entry(key, State(state), payment, similar_id)
     return entries
 
 
@@ -109,72 +135,65 @@ def import_payments(db: Connection, payments: Iterable[Payment]) -> None:
     """Store the payments of a folder of format 1."""
     for entry_id, payment in enumerate(payments, 1):
         state = State.BOOKED if payment.parts else State.IGNORED
-        if payment.row.text == WRITTEN_OFF and not payment.row.place:
-            state = State.WRITE_OFF
-        # Those years were declared with the VAT of their write-offs.
-        save_entry(db, None, Entry(entry_id, state, payment), with_vat=False)
+        entry = Entry(entry_id, state, payment)
+        if entry.type is EntryType.WRITE_OFF:
+            # Those years were declared with the VAT of their write-offs.
+            insert_write_off(db, entry_id, *payment.parts[0], payment.row.day, with_vat=False)
+        else:
+            save_entry(db, None, entry)
 
 
-def save_entry(
-    db: Connection, old: Entry | None, new: Entry, *, with_vat: bool = True, today: date = date.min
-) -> None:
-    """Insert or update an entry. A changed booking is reversed in the journal and posted anew.
+def save_entry(db: Connection, old: Entry | None, new: Entry, *, today: date = date.min) -> None:
+    """Store an entry. A changed booking is reversed, on the accounts and in the journal.
 
     Args:
-        with_vat: whether a write-off takes back the VAT that it contains.
-        today: the day on which a write-off is changed or reversed, if that is later than its own.
+        today: the day on which a write-off is undone, if that is later than its own.
     """
-    day, *values, is_transfer = astuple(new.row)
+    if new.type is not EntryType.WRITE_OFF:
+        _save_row(db, old, new)
+    elif old is None:
+        insert_write_off(db, new.id, *new.payment.parts[0], new.row.day)
+    else:
+        reverse_write_off(db, new.id, today)
+
+
+def _save_row(db: Connection, old: Entry | None, new: Entry) -> None:
+    day, *values = astuple(new.row)
     header = new.id, new.state, new.payment.batch or None, new.similar_id
+    db.execute("INSERT OR IGNORE INTO vouchers VALUES (?)", (new.id,))
     db.execute(_UPSERT, (*header, str(day), *values))
-    if is_transfer:
-        db.execute("INSERT OR IGNORE INTO bank_transfers VALUES (?)", (new.id,))
     postings = _list_postings(new)
     if old and (_list_postings(old), old.payment.parts) == (postings, new.payment.parts):
         return
     # A confirmed refund holds only for the balance that the person saw.
     changed = new.payment.parts + (old.payment.parts if old else ())
     db.executemany("DELETE FROM refunds WHERE reference = ?", [part[:1] for part in changed])
-    db.execute("DELETE FROM bookings WHERE entry_id = ?", (new.id,))
     db.execute("DELETE FROM categories WHERE entry_id = ?", (new.id,))
-    parts = [(new.id, *part) for part in new.payment.parts]
-    db.executemany("INSERT INTO bookings VALUES (?, ?, ?)", parts)
-    if old and old.state is State.WRITE_OFF:  # Its month may have been declared or locked since.
-        day = max(day, today)
-    text = CORRECTION if old and old.state is new.state is State.WRITE_OFF else ""
-    _reverse_postings(db, new.id, day, text or REVERSAL)
-    for debit, credit, cents, reference in postings:
-        post(db, day, debit, credit, cents, reference=reference, source=new.id, text=text)
-        if debit is Account.WRITE_OFFS and reference:
-            if select_seller(db, reference):  # The loss is the seller's.
-                post(db, day, Account.SELLERS, Account.WRITE_OFFS, cents, source=new.id)
-            elif with_vat:
-                register_write_off(db, new.id, reference)
+    reverse_entries(db, new.id, day)
+    _reverse_postings(db, new.id, day)
+    for reference, cents in new.payment.parts:
+        if member := parse_account_reference(reference):
+            insert_reference(db, reference, member)
+        entry_type = _classify(db, new, reference, cents)
+        insert_entries(db, [AccountEntry(entry_type, reference, day, -cents, None, new.id)])
+    for debit, credit, cents, name in postings:
+        post(db, day, debit, credit, cents, reference=name, source=new.id)
     credit_sellers(db, dict(changed), day, new.id)
     update_write_off_vat(db, dict(changed), day, new.id)
 
 
-def lower_write_offs(db: Connection, reference: str, cents: int, sign: int, day: date) -> None:
-    """Lower what is written off on a reference, as far as there is any; negative cents raise it.
-
-    An entry that falls to zero stays a write-off, so that it can be raised again.
-
-    Args:
-        sign: 1 for the member's debts, and -1 for the community's.
-    """
-    for old in reversed(select_entries(db).values()):
-        parts = dict(old.payment.parts)
-        if old.state is not State.WRITE_OFF or sign * parts.get(reference, -sign) < 0:
-            continue
-        if change_cents := min(cents, sign * parts[reference]):
-            cents -= change_cents
-            parts[reference] -= sign * change_cents
-            payment = Payment(replace(old.row, cents=sum(parts.values())), tuple(parts.items()))
-            new = replace(old, payment=payment)
-            save_entry(db, old, new, with_vat=is_taxed(db, old.id), today=day)
+def _classify(db: Connection, entry: Entry, reference: str, cents: int) -> EntryType:
+    if entry.is_cash:
+        return EntryType.CASH
+    # Not every statement gives the reason for a return.
+    query = "SELECT 1 FROM sepa_items WHERE (reference, cents) = (?, ?)"
+    if entry.row.reason or db.execute(query, (reference, -cents)).fetchone():
+        return EntryType.RETURN
+    is_on_account = cents > 0 and parse_account_reference(reference)
+    return EntryType.PAYMENT_ON_ACCOUNT if is_on_account else EntryType.PAYMENT
 
 
-def _reverse_postings(db: Connection, entry_id: int, day: date, text: str) -> None:
+def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
     """Post the opposite of all that an entry has left in the journal, including its VAT."""
     query = (
         "SELECT min(debit, credit), max(debit, credit), reference,"
@@ -186,7 +205,7 @@ def _reverse_postings(db: Connection, entry_id: int, day: date, text: str) -> No
         " AND min(debit, credit) IN ('input_vat', 'output_vat')) GROUP BY 1, 2, 3"
     )
     for debit, credit, reference, cents in db.execute(query, (entry_id,)).fetchall():
-        post(db, day, credit, debit, cents, reference=reference, source=entry_id, text=text)
+        post(db, day, credit, debit, cents, reference=reference, source=entry_id, text=REVERSAL)
 
 
 def _list_postings(entry: Entry) -> list[tuple[Account, Account, int, str | None]]:
@@ -204,8 +223,6 @@ def _list_postings(entry: Entry) -> list[tuple[Account, Account, int, str | None
         legs = [(Account.SUSPENSE, row.net_cents, None)]
     legs.append((Account.BANK_CHARGES, row.cents - sum(cents for _, cents, _ in legs), None))
     debit = Account.CASH if entry.is_cash else Account.BANK
-    if entry.state is State.WRITE_OFF:
-        debit = Account.WRITE_OFFS
     return [(debit, *credit) for credit in legs if credit[1]]
 
 

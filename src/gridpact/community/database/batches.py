@@ -24,12 +24,17 @@ def select_batches(db: Connection) -> list[Batch]:
     return [batch for batch in select_all_batches(db) if not batch.is_withdrawn]
 
 
-def select_all_batches(db: Connection) -> list[Batch]:
-    """Return the batches, also the withdrawn ones, in the order in which they were prepared."""
+def select_all_batches(db: Connection, condition: str = "1") -> list[Batch]:
+    """Return the batches, also the withdrawn ones, in the order in which they were prepared.
+
+    Args:
+        condition: SQL that selects the items by their `reference`.
+    """
     items = defaultdict(list)
     for row in db.execute(
-        "SELECT sepa_items.*, signed, iif(cents < 0, route, coalesce(iban, '')) AS account"
-        " FROM sepa_items LEFT JOIN mandates ON mandates.id = mandate_id ORDER BY sepa_items.rowid"
+        "SELECT sepa_items.*, signed, iif(cents < 0, route, coalesce(iban, '')) AS account"  # noqa: S608
+        f" FROM (SELECT rowid AS position, * FROM sepa_items WHERE {condition}) AS sepa_items"
+        " LEFT JOIN mandates ON mandates.id = mandate_id ORDER BY position"
     ):
         signed = date.fromisoformat(row["signed"]) if row["signed"] else None
         details = row["route"], row["account"], signed, row["end_to_end_id"] or ""
@@ -37,7 +42,10 @@ def select_all_batches(db: Connection) -> list[Batch]:
     rows = db.execute("SELECT * FROM sepa_creditors")
     creditors = {key: Creditor(identifier, name) for key, identifier, name in rows}
     marks: dict[str, tuple[str, ...]] = defaultdict(tuple)
-    for key, reference in db.execute("SELECT * FROM sepa_unexecuted"):
+    # A mark outlives a later booking, since that may be undone.
+    for key, reference in db.execute(
+        "SELECT DISTINCT batch_id, reference FROM order_states WHERE state = 'not_executed'"
+    ):
         marks[key] += (reference,)
     batches = []
     for key, day, file, state in db.execute("SELECT * FROM sepa_batches ORDER BY rowid"):
@@ -45,7 +53,7 @@ def select_all_batches(db: Connection) -> list[Batch]:
         unexecuted = tuple(item.reference for item in own) if is_withdrawn else marks[key]
         facts = file, creditors.get(key), unexecuted, is_withdrawn, _parse_creation_day(file)
         batches.append(Batch(key, date.fromisoformat(day), own, *facts))
-    return batches
+    return [batch for batch in batches if batch.items]
 
 
 def _parse_creation_day(file: str) -> date | None:
@@ -80,11 +88,6 @@ def insert_batch(db: Connection, batch: Batch, state: BatchState = "written") ->
             "INSERT INTO sepa_items VALUES (?, ?, ?, ?, ?, nullif(?, ''))",
             (batch.id, item.reference, item.cents, item.route, mandate_id, item.end_to_end_id),
         )
-
-
-def insert_unexecuted(db: Connection, batch_id: str, reference: str) -> None:
-    """Record that the bank did not execute one item of a batch."""
-    db.execute("INSERT OR IGNORE INTO sepa_unexecuted VALUES (?, ?)", (batch_id, reference))
 
 
 def set_batch_state(db: Connection, batches: Iterable[Batch], state: BatchState) -> None:

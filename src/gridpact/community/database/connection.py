@@ -9,10 +9,14 @@ from __future__ import annotations
 import os
 import sqlite3
 from contextlib import closing, contextmanager
+from datetime import date
 from itertools import count
 from threading import Lock
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.accounts import agrees_with_journal
+from gridpact.community.database.allocations import settle_accounts
+from gridpact.community.database.journal import select_locked_year
 from gridpact.community.database.json_files import archive_json_files, import_json_files
 from gridpact.community.database.migrations import (
     FIRST_FORMAT,
@@ -20,6 +24,7 @@ from gridpact.community.database.migrations import (
     apply_migrations,
     select_format,
 )
+from gridpact.community.database.past_set_offs import ALLOCATIONS_FORMAT, restore_past_set_offs
 from gridpact.community.database.versions import (
     DATABASE,
     REVISION,
@@ -97,6 +102,7 @@ def write_database(folder: Path) -> Iterator[sqlite3.Connection]:
         with closing(_open_for_writing(folder)) as db:
             before, written = read_version(folder), watch_tables(db, *_WRITES)
             yield db
+            settle_accounts(db, date(select_locked_year(db) + 1, 1, 1))
             db.execute("UPDATE office SET revision = revision + 1")
             revision = _select_revision(db)
             db.execute("COMMIT")
@@ -169,10 +175,16 @@ def _migrate(
     try:
         if old:
             old.backup(db)
+        lacks_allocations = select_format(db) < ALLOCATIONS_FORMAT
         apply_migrations(db)
         if not old:
             import_json_files(db, folder)
-        if db.execute("PRAGMA foreign_key_check").fetchone():
+        db.execute("BEGIN")
+        settle_accounts(db)
+        if lacks_allocations:
+            restore_past_set_offs(db)
+        db.execute("COMMIT")
+        if db.execute("PRAGMA foreign_key_check").fetchone() or not agrees_with_journal(db):
             raise InputError([Problem(str(folder / DATABASE), _DAMAGED)])
     except BaseException:
         db.close()

@@ -7,10 +7,15 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.database.bank import lower_write_offs
+from gridpact.community.database.accounts import (
+    insert_entries,
+    insert_reference,
+    list_document_entries,
+    reverse_entries,
+)
 from gridpact.community.database.journal import Account, post
 from gridpact.community.database.sales import credit_sellers
-from gridpact.community.database.write_offs import update_write_off_vat
+from gridpact.community.database.write_offs import apply_reductions, update_write_off_vat
 from gridpact.community.invoicing.references import parse_serial
 from gridpact.community.invoicing.types import Document, Line
 from gridpact.core.codec import sha256
@@ -122,6 +127,29 @@ def select_documents(db: Connection) -> list[tuple[str, str, Document]]:
     return [(period, member, _decode_document(content)) for period, member, content in rows]
 
 
+def select_latest_document(db: Connection, reference: str) -> Document | None:
+    """Return the last document with a payment reference, if it has any."""
+    query = "SELECT content FROM invoices WHERE reference = ? ORDER BY rowid DESC"
+    row = db.execute(query, (reference,)).fetchone()
+    return _decode_document(row["content"]) if row else None
+
+
+def select_awaited(db: Connection) -> dict[str, str]:
+    """Return the billing period of each cancelled, unreplaced document, by payment reference.
+
+    Such references are neither collected nor paid out, since the replacement may bill most of the
+    amount again.
+    """
+    rows = db.execute(
+        "SELECT reference, period FROM invoices JOIN bills ON bills.id = bill_id"
+        " WHERE cancels IS NOT NULL AND NOT EXISTS (SELECT 1 FROM bills AS other"
+        " WHERE other.member_id = bills.member_id"
+        " AND other.name = replace(bills.name, '.cancelled-', '.replaced-'))"
+        " ORDER BY period, bill_id"
+    )
+    return dict(rows.fetchall())
+
+
 def select_owners(db: Connection) -> dict[str, str]:
     """Return the id of the member that pays or is paid, by payment reference."""
     return dict(db.execute("SELECT * FROM payment_references ORDER BY rowid").fetchall())
@@ -179,7 +207,7 @@ def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
     for sequence, document in enumerate(bill.documents, bill.first_number):
         reference = document.reference
         owed_cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
-        db.execute("INSERT OR IGNORE INTO payment_references VALUES (?, ?)", (reference, member))
+        insert_reference(db, reference, member)
         db.execute(
             "INSERT INTO invoices VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
             (
@@ -188,28 +216,24 @@ def insert_bill(db: Connection, period: str, bill: ClosedBill) -> None:
                 bill.seller,
             ),
         )
+        insert_entries(db, list_document_entries(document))
         _post_document(db, document)
-        _change_write_offs(db, document, 1)
+        apply_reductions(db, document, 1)
 
 
 def replace_content(db: Connection, old: Document, new: Document) -> None:
     """Give a stored document other rows with the same number and total, and post the change."""
     query = "UPDATE invoices SET content = ? WHERE number = ?"
     db.execute(query, (msgspec.json.encode(new), old.number))
+    if list(list_document_entries(old)) != list(list_document_entries(new)):
+        reverse_entries(db, old.number, old.issued)
+        insert_entries(db, list_document_entries(new))
     if not old.organiser and (old.lines, old.netted_cents) != (new.lines, new.netted_cents):
         _post_own_document(db, old, -1)
         _post_document(db, new)
     if old.write_off_changes != new.write_off_changes:
-        _change_write_offs(db, old, -1)
-        _change_write_offs(db, new, 1)
-
-
-def _change_write_offs(db: Connection, document: Document, factor: int) -> None:
-    """Apply a document's reductions of write-offs, or take them back if `factor` is -1."""
-    for item in document.write_off_reductions or ():
-        cents = abs(item.cents) * (-factor if document.cancels else factor)
-        sign = document.sign if item.cents > 0 else -document.sign
-        lower_write_offs(db, item.reference, cents, sign, document.issued)
+        apply_reductions(db, old, -1)
+        apply_reductions(db, new, 1)
 
 
 def _post_for_seller(db: Connection, document: Document) -> None:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 REVERSAL = "reversal"
 """The text of a row that takes back an earlier booking of its bank entry."""
 CORRECTION = "correction"
-"""The text of the rows by which a document changes a write-off. They change no open amount."""
+"""The text of the rows by which a document changes an earlier entry, but no open amount."""
 
 
 class Account(StrEnum):
@@ -112,18 +112,17 @@ def post(
         )
 
 
-def select_latest_postings(db: Connection) -> dict[tuple[str, bool], tuple[int, date]]:
-    """Return the id and day of each reference's latest debit (True) and latest credit (False)."""
+def select_latest_postings(
+    db: Connection, reference: str, until: date = date.max
+) -> dict[bool, tuple[int, date]]:
+    """Return the id and day of a reference's latest debit (True) and latest credit (False)."""
     rows = db.execute(
-        "SELECT reference, debit = 'members', max(id), day FROM journal"
-        " WHERE reference IS NOT NULL AND 'set_offs' NOT IN (debit, credit) AND text != ?"
-        " GROUP BY 1, 2",
-        (CORRECTION,),
+        "SELECT debit = 'members', max(id), day FROM journal"
+        " WHERE reference = ? AND 'set_offs' NOT IN (debit, credit) AND text != ?"
+        " AND day <= ? GROUP BY 1",
+        (reference, CORRECTION, str(until)),
     )
-    return {
-        (reference, bool(is_debit)): (row_id, date.fromisoformat(day))
-        for reference, is_debit, row_id, day in rows
-    }
+    return {bool(is_debit): (key, date.fromisoformat(day)) for is_debit, key, day in rows}
 
 
 def select_locked_year(db: Connection) -> int:

@@ -42,7 +42,7 @@ def select_vouchers(db: Connection) -> dict[str, Entry]:
     rows = db.execute(
         "SELECT 'E' || id, day, cents, text, category, vat_permille, reason != '', 0,"
         " state = 'possible_duplicate'"
-        " FROM bank_entries LEFT JOIN categories ON entry_id = id UNION ALL"
+        " FROM voucher_list LEFT JOIN categories ON entry_id = id UNION ALL"
         " SELECT 'C' || id, day, cents, text, category, vat_permille, 0, is_reversed, 0"
         " FROM cash_entries LEFT JOIN categories ON cash_entry_id = id ORDER BY day"
     )

@@ -12,6 +12,12 @@ from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.database.accounts import (
+    AccountEntry,
+    EntryType,
+    insert_entries,
+    insert_reference,
+)
 from gridpact.community.database.journal import Account, post
 from gridpact.community.invoicing.references import make_reference
 
@@ -20,7 +26,7 @@ if TYPE_CHECKING:
     from sqlite3 import Connection
 
 _RECEIVED = "cents * ((debit IN ('bank', 'cash')) - (credit IN ('bank', 'cash')))"
-"""SQL expression for the cents that a journal row adds to bank or cash; 0 for a write-off."""
+"""SQL expression for the cents that a journal row adds to bank or cash."""
 
 
 class Amount(NamedTuple):
@@ -68,8 +74,7 @@ def _select_collected(db: Connection, reference: str, set_off_cents: int) -> Amo
 def select_credited(db: Connection, seller: str) -> Amount | None:
     """Return the total that was credited to a seller's sales account; None if it has no posting."""
     cents, day = db.execute(
-        "SELECT sum(iif(debit = 'sellers', cents, -cents)), max(day) FROM journal"
-        " WHERE reference = ? AND 'sellers' IN (debit, credit)",
+        "SELECT -sum(cents), max(day) FROM account_entries WHERE reference = ? AND type = 'sale'",
         (make_sales_reference(seller),),
     ).fetchone()
     return Amount(cents, date.fromisoformat(day)) if day else None
@@ -99,7 +104,9 @@ def credit_sellers(db: Connection, references: Iterable[str], day: date, source:
         cents = sum(collected_cents for (collected_cents,) in accounts)
         cents -= credited.cents if (credited := select_credited(db, seller)) else 0
         reference = make_sales_reference(seller)
-        db.execute("INSERT OR IGNORE INTO payment_references VALUES (?, ?)", (reference, seller))
+        insert_reference(db, reference, seller)
+        causes = (source, None) if isinstance(source, str) else (None, source)
+        insert_entries(db, [AccountEntry(EntryType.SALE, reference, day, -cents, *causes)])
         post(db, day, Account.SELLERS, Account.MEMBERS, cents, reference=reference, source=source)
 
 

@@ -1,7 +1,7 @@
-"""The VAT that write-offs take back, kept in step with each member's account.
+"""Write-offs, and the VAT that they take back.
 
-Every change of the account posts the difference between the right VAT and that posted so far. The
-journal has no rates, so a table stores the same postings with their documents and rates.
+Every change of a member's account posts the difference between the right VAT and that posted so
+far. The journal has no rates, so a table stores the same postings with their documents and rates.
 """
 
 from __future__ import annotations
@@ -12,7 +12,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
-from gridpact.community.database.journal import REVERSAL, Account, post
+from gridpact.community.database.accounts import (
+    AccountEntry,
+    EntryType,
+    insert_entries,
+    reverse_entries,
+)
+from gridpact.community.database.journal import CORRECTION, REVERSAL, Account, post
+from gridpact.community.database.sales import credit_sellers, select_seller
 from gridpact.community.invoicing.types import Document, Vat, VatTotal
 from gridpact.community.invoicing.write_offs import split_write_offs
 
@@ -30,19 +37,68 @@ class WriteOffVat(NamedTuple):
     total: VatTotal
 
 
-def register_write_off(db: Connection, entry_id: int, reference: str) -> None:
-    """Record that a write-off takes back the VAT that it contains."""
-    db.execute(
-        "INSERT OR IGNORE INTO taxed_write_offs"
-        " SELECT ?, member_id FROM payment_references WHERE reference = ?",
-        (entry_id, reference),
+def insert_write_off(
+    db: Connection, voucher_id: int, reference: str, cents: int, day: date, *, with_vat: bool = True
+) -> None:
+    """Write off an amount; positive cents are the member's debt.
+
+    Args:
+        with_vat: whether the write-off takes back the VAT that it contains.
+    """
+    db.execute("INSERT INTO vouchers VALUES (?)", (voucher_id,))
+    if with_vat and not select_seller(db, reference):
+        db.execute(
+            "INSERT INTO taxed_write_offs"
+            " SELECT ?, member_id FROM payment_references WHERE reference = ?",
+            (voucher_id, reference),
+        )
+    insert_entries(
+        db, [AccountEntry(EntryType.WRITE_OFF, reference, day, -cents, None, voucher_id)]
     )
+    _post_write_off(db, voucher_id, reference, cents, day, "")
 
 
-def is_taxed(db: Connection, entry_id: int) -> bool:
-    """Return whether a write-off takes back VAT, unlike those of versions before 0.3."""
-    query = "SELECT 1 FROM taxed_write_offs WHERE entry_id = ?"
-    return bool(db.execute(query, (entry_id,)).fetchone())
+def reverse_write_off(db: Connection, voucher_id: int, today: date) -> None:
+    """Undo a write-off, with all changes that documents have made to it."""
+    query = "SELECT reference, cents, day FROM write_offs WHERE id = ?"
+    reference, cents, written = db.execute(query, (voucher_id,)).fetchone()
+    day = max(date.fromisoformat(written), today)  # Its month may have been declared since.
+    reverse_entries(db, voucher_id, day)
+    _post_write_off(db, voucher_id, reference, -cents, day, REVERSAL)
+
+
+def apply_reductions(db: Connection, document: Document, factor: int) -> None:
+    """Lower write-offs by a document's corrections, or raise them again if `factor` is -1."""
+    for item in document.write_off_reductions or ():
+        rest_cents = abs(item.cents) * (-factor if document.cancels else factor)
+        sign = document.sign if item.cents > 0 else -document.sign
+        # A write-off that has fallen to zero still counts, so that it can be raised again.
+        for voucher_id, cents, written in db.execute(
+            "SELECT id, cents, day FROM write_offs"
+            " WHERE reference = ? AND cents * ? >= 0 AND NOT is_void ORDER BY id DESC",
+            (item.reference, sign),
+        ).fetchall():
+            if change_cents := sign * min(rest_cents, sign * cents):
+                rest_cents -= sign * change_cents
+                day, name = max(date.fromisoformat(written), document.issued), item.reference
+                causes = document.number, voucher_id
+                insert_entries(
+                    db, [AccountEntry(EntryType.WRITE_OFF, name, day, change_cents, *causes)]
+                )
+                _post_write_off(db, voucher_id, name, -change_cents, day, CORRECTION)
+
+
+def _post_write_off(
+    db: Connection, voucher_id: int, reference: str, cents: int, day: date, text: str
+) -> None:
+    # A confirmed refund holds only for the balance that the person saw.
+    db.execute("DELETE FROM refunds WHERE reference = ?", (reference,))
+    loss, members = Account.WRITE_OFFS, Account.MEMBERS
+    post(db, day, loss, members, cents, reference=reference, source=voucher_id, text=text)
+    if select_seller(db, reference):  # The loss is the seller's.
+        post(db, day, Account.SELLERS, loss, cents, source=voucher_id, text=text)
+    credit_sellers(db, [reference], day, voucher_id)
+    update_write_off_vat(db, [reference], day, voucher_id)
 
 
 def update_write_off_vat(
@@ -90,8 +146,8 @@ def _post_changes(db: Connection, member: str, entry_id: int, day: date) -> None
         for number, content in db.execute(query, (member,))
     }
     written_off = db.execute(
-        "SELECT reference, sum(cents) FROM bookings JOIN taxed_write_offs USING (entry_id)"
-        " WHERE member_id = ? GROUP BY reference",
+        "SELECT reference, sum(cents) FROM write_offs JOIN taxed_write_offs ON entry_id = id"
+        " WHERE member_id = ? AND NOT is_void GROUP BY reference",
         (member,),
     ).fetchall()
     # Whole amounts are reversed and posted anew, because DATEV derives the VAT of each booking.
@@ -118,9 +174,10 @@ def _post_changes(db: Connection, member: str, entry_id: int, day: date) -> None
 def _select_balance(db: Connection, member: str) -> int:
     """Return the cents that a member owes the community itself, and not a seller."""
     (cents,) = db.execute(
-        "SELECT sum(cents) FROM (SELECT sum(iif(debit = 'members', cents, -cents)) AS cents"
-        " FROM journal JOIN payment_references USING (reference) WHERE member_id = ?"
-        " GROUP BY reference HAVING NOT max('sellers' IN (debit, credit)))",
+        "SELECT sum(cents) FROM account_entries JOIN payment_references USING (reference)"
+        " WHERE member_id = ?"
+        " AND reference NOT IN (SELECT reference FROM account_entries WHERE type = 'sale')"
+        " AND reference NOT IN (SELECT reference FROM invoices WHERE issuer != '')",
         (member,),
     ).fetchone()
     return int(cents or 0)

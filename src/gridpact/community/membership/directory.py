@@ -43,6 +43,18 @@ def write_people(folder: Path, people: Sequence[Person]) -> None:
         save_members(db, people, stored)
 
 
+def list_named(people: Sequence[Person], name: str) -> list[Person]:
+    """Return the members with this ledger id, member number, name or e-mail address."""
+    return [
+        person
+        for person in people
+        for party in (person.member.party,)
+        if name
+        and not person.is_forgotten
+        and name.casefold() in map(str.casefold, (person.id, party.id, party.name, party.email))
+    ]
+
+
 def person_named(people: Sequence[Person], name: str, where: str) -> Person:
     """Find a member by ledger id, member number, name or e-mail address.
 
@@ -51,14 +63,7 @@ def person_named(people: Sequence[Person], name: str, where: str) -> Person:
     Raises:
         InputError: no member or several members match.
     """
-    matches = [
-        person
-        for person in people
-        for party in (person.member.party,)
-        if name
-        and not person.is_forgotten
-        and name.casefold() in map(str.casefold, (person.id, party.id, party.name, party.email))
-    ]
+    matches = list_named(people, name)
     if len(matches) == 1:
         return matches[0]
     if matches:

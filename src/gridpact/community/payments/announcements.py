@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from msgspec import UNSET
 
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.set_offs import plan_set_offs
+from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import CarriedAmount
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import (
-    derive_transfers,
     dues,
-    read_latest_documents,
+    find_account,
     read_set_offs,
 )
-from gridpact.community.payments.set_offs import find_account, sum_transfers
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -31,9 +32,15 @@ Carried = dict[tuple[str, str], list[CarriedAmount]]
 
 def announce_accounts(office: Office, bills: Sequence[ClosedBill]) -> None:
     """State on each draft what is set off and brought forward, and whether it is carried on."""
-    drafts = [document for bill in bills for document in bill.documents if not document.is_direct]
-    settled = sum_transfers(derive_transfers(office, drafts))
-    carried = _list_carried(office, settled, {draft.reference for draft in drafts})
+    drafts = [
+        (bill.member, item) for bill in bills for item in bill.documents if not item.is_direct
+    ]
+    settled = Counter(read_set_offs(office))
+    with read_database(office.folder) as db:
+        for change in plan_set_offs(db, {member for member, _ in drafts}, drafts):
+            settled[change.debt] += change.cents
+            settled[change.credit] -= change.cents
+    carried = _list_carried(office, settled, {draft.reference for _, draft in drafts})
     last_days = {
         person.id: max(holding.last_day for holding in person.member.points)
         for person in read_people(office.folder)
@@ -55,12 +62,14 @@ def announce_accounts(office: Office, bills: Sequence[ClosedBill]) -> None:
 def _list_carried(office: Office, settled: Mapping[str, int], drafted: set[str]) -> Carried:
     """Return what is left of the amounts that were carried forward, after the new set-offs."""
     before, carried = read_set_offs(office), defaultdict(list)
-    documents = read_latest_documents(office)
     for due in dues(office):
         reference = due.item.reference
+        if due.item.balance_type == "payment_on_account":  # A credit note must not pay it back.
+            continue
         cents = due.cents + before.get(reference, 0) - settled.get(reference, 0)
         if (due.carried_from or due.was_carried) and cents and reference not in drafted:
-            carried[find_account(documents[reference])].append(CarriedAmount(reference, cents))
+            account = due.item.member.id, parse_issuer(due.item.documents[-1])
+            carried[account].append(CarriedAmount(reference, cents))
     return carried
 
 

@@ -1,4 +1,4 @@
-"""Open amounts between the members and the community, from documents and booked payments."""
+"""Open amounts between the members and the community, as the stored accounts have them."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
-from gridpact.community.banking.attempts import drop_withdrawn, sum_underway, trace_attempts
-from gridpact.community.banking.items import apply_payments
+from gridpact.community.banking import Batch, OpenItem, Payment, open_items
+from gridpact.community.banking.attempts import Attempt, sum_underway
+from gridpact.community.database.accounts import select_open_cents, select_settlements
 from gridpact.community.database.bank import (
     SETTLED,
     Entry,
@@ -20,30 +20,15 @@ from gridpact.community.database.bank import (
 from gridpact.community.database.batches import select_all_batches
 from gridpact.community.database.cache import cache_accounts, cache_query
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.invoices import select_owners
-from gridpact.community.database.journal import select_latest_postings
-from gridpact.community.database.sales import make_sales_reference, select_credited
+from gridpact.community.database.invoices import select_awaited, select_owners
+from gridpact.community.database.orders import select_attempts
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
-from gridpact.community.payments.opening_balances import list_opening_documents
-from gridpact.community.payments.set_offs import (
-    Position,
-    Transfer,
-    compute_free_cents,
-    find_posting,
-    list_brought_forward,
-    set_off,
-    sum_transfers,
-)
-from gridpact.community.periods.issue_log import (
-    MemberDocument,
-    issued_documents,
-    list_unreplaced,
-    read_bills,
-)
+from gridpact.community.payments.other_items import list_balances, list_sales_accounts
+from gridpact.community.periods.issue_log import MemberDocument, issued_documents
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -56,7 +41,9 @@ FOLDER = "payments"
 CARRY_MAX = timedelta(days=180)
 """Billed time after which an amount stops waiting for a next document, as when a contract ends."""
 _read_entries, _read_owners = cache_query(select_entries), cache_query(select_owners)
-_read_batches, _read_postings = cache_query(select_all_batches), cache_query(select_latest_postings)
+_read_batches, _read_attempts = cache_query(select_all_batches), cache_query(select_attempts)
+_read_open_cents, _read_awaited = cache_query(select_open_cents), cache_query(select_awaited)
+read_settlements = cache_query(select_settlements)
 
 
 def entries_of(office: Office) -> dict[int, Entry]:
@@ -80,8 +67,14 @@ def batches_of(office: Office) -> list[Batch]:
     """Return the batches that were sent to the bank; withdrawn ones only if it executed them."""
     batches = read_all_batches(office)
     if any(batch.is_withdrawn for batch in batches):
-        return drop_withdrawn(batches, payments_of(office))
+        sent = {attempt.batch_id for own in read_attempts(office).values() for attempt in own}
+        return [batch for batch in batches if batch.id in sent or not batch.is_withdrawn]
     return batches
+
+
+def read_attempts(office: Office) -> dict[str, list[Attempt]]:
+    """Return by reference the direct debits and payouts that the bank has, with their outcomes."""
+    return {name: list(attempts) for name, attempts in _read_attempts(office.folder).items()}
 
 
 def read_all_batches(office: Office) -> list[Batch]:
@@ -90,40 +83,18 @@ def read_all_batches(office: Office) -> list[Batch]:
 
 
 def payable_documents(office: Office) -> list[MemberDocument]:
-    """Return the documents whose money passes through the community: all but direct invoices.
+    """Return the documents whose money passes through the community: all but direct invoices."""
+    return [issued for issued in issued_documents(office) if not issued.document.is_direct]
 
-    They begin with the stand-ins for opening balances.
-    """
-    issued = (issued for issued in issued_documents(office) if not issued.document.is_direct)
-    return [*list_opening_documents(office), *issued]
+
+def find_account(document: Document) -> tuple[str, str]:
+    """Return the two parties of a document: its member, and its seller or "" for the community."""
+    return document.member.id, parse_issuer(document.number)
 
 
 def read_owners(office: Office) -> dict[str, str]:
     """Return the id of the member that pays or is paid, by payment reference."""
     return _read_owners(office.folder)
-
-
-@cache_accounts
-def read_sales_accounts(office: Office) -> list[OpenItem]:
-    """Return an item for the money that was collected for each seller, without its payouts."""
-    sellers = {
-        parse_issuer(document.number): document.seller
-        for _, _, document in payable_documents(office)
-        if document.organiser
-    }
-    with read_database(office.folder) as db:
-        return [
-            OpenItem(
-                reference=(reference := make_sales_reference(seller)),
-                member=party,
-                documents=(reference,),
-                due=credited.day,
-                owed_cents=-credited.cents,
-                is_sales_account=True,
-            )
-            for seller, party in sellers.items()
-            if (credited := select_credited(db, seller))
-        ]
 
 
 @cache_accounts
@@ -141,48 +112,25 @@ def sum_write_offs(office: Office) -> dict[str, int]:
     return dict(cents)
 
 
-def derive_transfers(office: Office, drafts: Sequence[Document] = ()) -> list[Transfer]:
-    """Return the set-offs within all accounts, as they would be after issuing `drafts`."""
-    payments, drafted = payments_of(office), {draft.reference: draft for draft in drafts}
-    latest = read_latest_documents(office) | drafted
-    issued = [document for _, _, document in payable_documents(office)]
-    items = open_items([*issued, *drafts], payments)
-    moves = list_brought_forward(issued)
-    items |= {name: items[name].after(cents) for name, cents in sum_transfers(moves).items()}
-    items |= {name: items[name].after(-d.sign * d.withheld_cents) for name, d in drafted.items()}
-    held = to_replace(office).keys() - drafted.keys()
-    attempts, postings = trace_attempts(batches_of(office), payments), _read_postings(office.folder)
-    written_off, positions = sum_write_offs(office), []
-    for reference, item in items.items():
-        sent_cents = sum_underway(attempts.get(reference, ()))
-        cents = compute_free_cents(item.open_cents, sent_cents, written_off.get(reference, 0))
-        if not cents or reference in held:
-            continue
-        document = latest[reference]
-        rank, day = find_posting({} if reference in drafted else postings, document, cents)
-        positions.append((rank, Position(reference, cents, document, day)))
-    positions.sort(key=lambda pair: pair[0])
-    return [*moves, *set_off(position for _, position in positions)]
-
-
 @cache_accounts
-def read_transfers(office: Office) -> list[Transfer]:
-    """Return the set-offs within all accounts."""
-    return derive_transfers(office)
-
-
 def read_set_offs(office: Office) -> dict[str, int]:
     """Return the cents that are set off by reference, positive like a payment by the member."""
-    return sum_transfers(read_transfers(office))
+    sums: dict[str, int] = defaultdict(int)
+    for reference, _, cents in read_settlements(office.folder):
+        sums[reference] += cents
+    return {reference: cents for reference, cents in sums.items() if cents}
 
 
 @cache_accounts
 def account_items(office: Office) -> list[OpenItem]:
     """Return the owed and paid amounts of every payment reference; a set-off counts as paid."""
-    items = open_items(issued.document for issued in payable_documents(office))
-    items |= {item.reference: item for item in read_sales_accounts(office)}
-    items |= {name: items[name].after(cents) for name, cents in read_set_offs(office).items()}
-    return list(apply_payments(items, payments_of(office)).values())
+    documents = [document for _, _, document in payable_documents(office)]
+    balances, sales_accounts = list_balances(office), list_sales_accounts(office, documents)
+    open_cents = _read_open_cents(office.folder)
+    return [
+        replace(item, paid_cents=item.owed_cents - open_cents.get(item.reference, 0))
+        for item in (*balances, *open_items(documents).values(), *sales_accounts)
+    ]
 
 
 def payable_items(office: Office) -> list[OpenItem]:
@@ -211,8 +159,6 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
         owed_cents[reference] += document.owed_cents * (1 if document.kind == "invoice" else -1)
         owed_cents[reference] -= document.netted_cents
         asked_cents[reference] = max(asked_cents[reference], owed_cents[reference])
-    sales_accounts = {item.reference: item.owed_cents for item in read_sales_accounts(office)}
-    owed_cents |= sales_accounts
     amounts: dict[str, list[int]] = defaultdict(list)
     written_off = set()  # never received, so not refunded automatically
     for entry in entries_of(office).values():
@@ -225,12 +171,17 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
                 amounts[reference].append(cents)
     with read_database(office.folder) as db:
         confirmed = select_refunds(db)
-    refunds, set_offs = {}, read_set_offs(office)
+    refunds, items = {}, {item.reference: item for item in account_items(office)}
     for reference, paid in amounts.items():
-        refund_cents = sum(paid) + set_offs.get(reference, 0) - owed_cents[reference]
+        item = items[reference]
+        refund_cents = -item.open_cents
+        if item.balance_type == "payment_on_account":  # It is meant for later invoices.
+            continue
+        if item.balance_type:
+            asked_cents[reference] = max(0, item.owed_cents)
         received_cents = sum(cents for cents in paid if cents > 0)
         is_overpaid = received_cents > asked_cents[reference] or reference in written_off
-        if reference in sales_accounts:  # A seller may have to repay some of what it was paid.
+        if item.is_sales_account:  # A seller may have to repay some of what it was paid.
             is_overpaid = sum(paid) > 0
         if is_overpaid and refund_cents > 0 and confirmed.get(reference) != refund_cents:
             refunds[reference] = refund_cents
@@ -246,20 +197,12 @@ def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
         return direct.paid_cents, 0
     payments = payments_of(office)
     paid = (cents for payment in payments for name, cents in payment.parts if name == reference)
-    sent, _ = underway(reference, batches_of(office), payments)
-    return sum(paid), sum(cents for _, cents in sent)
+    return sum(paid), sum_underway(_read_attempts(office.folder).get(reference, ()))
 
 
-@cache_accounts
 def to_replace(office: Office) -> dict[str, str]:
-    """Return the billing period of each cancelled, unreplaced document, by payment reference.
-
-    Such references are neither collected nor paid out, since the replacement may bill most of the
-    amount again.
-    """
-    periods = {period for period, _, document in issued_documents(office) if document.cancels}
-    known = {period: read_bills(office, period) for period in sorted(periods)}
-    return {old.reference: period for period in known for _, old in list_unreplaced(known, period)}
+    """Return the billing period of each cancelled, unreplaced document, by payment reference."""
+    return _read_awaited(office.folder)
 
 
 class Due(NamedTuple):
@@ -276,10 +219,15 @@ class Due(NamedTuple):
     """Period that must be closed again before money moves, because the document was cancelled."""
     needs_confirmation: bool = False
     """Whether the amount is an overpayment whose refund nobody has confirmed."""
-    carried_from: Document | None = None
-    """The document that has carried the amount forward to the member's next one, if any."""
+    carried_from: date | None = None
+    """The last billed day of an amount that waits for the member's next document."""
     was_carried: bool = False
     """Whether the amount was carried forward, and is due because no next document is expected."""
+
+    @property
+    def is_remainder(self) -> bool:
+        """Whether the amount is in no SEPA file, and so small that a write-off is usual."""
+        return not self.sent and abs(self.cents) <= REMAINDER_MAX_CENTS
 
 
 def dues(office: Office) -> list[Due]:
@@ -296,9 +244,7 @@ def dues(office: Office) -> list[Due]:
         # No document has announced a direct debit of this amount.
         due._replace(item=replace(due.item, mandate=None), carried_from=None, was_carried=True)
         if due.carried_from
-        and (
-            owners[due.item.reference] in former or last_day - due.carried_from.last_day > CARRY_MAX
-        )
+        and (owners[due.item.reference] in former or last_day - due.carried_from > CARRY_MAX)
         else due
         for due in amounts
     ]
@@ -324,10 +270,7 @@ def _read_dues(office: Office) -> list[Due]:
 
 
 def _list_dues(office: Office) -> Iterator[Due]:
-    batches = batches_of(office)
-    attempts = trace_attempts(batches, payments_of(office))
-    # Compared by identity, because a repetition's item equals the first one.
-    files = {id(part): batch.file for batch in batches for part in batch.items}
+    attempts = _read_attempts(office.folder)
     held, unconfirmed = to_replace(office), unconfirmed_refunds(office)
     documents = read_latest_documents(office)
     for item in account_items(office):
@@ -335,7 +278,7 @@ def _list_dues(office: Office) -> Iterator[Due]:
         for attempt in attempts.get(reference, ()):
             if not attempt.is_booked:  # even if the item was cancelled or paid otherwise since
                 rest_cents -= attempt.item.cents
-                yield Due(item, attempt.item.cents, attempt.day, files[id(attempt.item)])
+                yield Due(item, attempt.item.cents, attempt.day, attempt.file)
         if rest_cents:
             needs_confirmation = rest_cents < 0 and reference in unconfirmed
             due = Due(item, rest_cents, None, "", held.get(reference, ""), needs_confirmation)
@@ -343,7 +286,12 @@ def _list_dues(office: Office) -> Iterator[Due]:
             # An overpayment waits for its confirmation instead.
             is_untouched = rest_cents == item.open_cents and not needs_confirmation
             if document and document.carried_forward and is_untouched:
-                due = due._replace(carried_from=document)
+                due = due._replace(carried_from=document.last_day)
+            elif item.balance_type == "payment_on_account" and rest_cents < 0:
+                due = due._replace(carried_from=date.max)  # It waits until the member leaves.
+            elif item.balance_type and item.owed_cents > 0 and is_untouched:
+                # A direct debit must be announced, which the next invoice does.
+                due = due._replace(carried_from=item.due)
             yield due
 
 

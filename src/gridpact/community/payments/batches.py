@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking import batch_of
-from gridpact.community.banking.attempts import sum_underway, trace_attempts
+from gridpact.community.banking.attempts import sum_underway
 from gridpact.community.database.batches import (
     delete_batches,
     insert_batch,
@@ -19,7 +19,7 @@ from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.findings import build_stop
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import command_line
-from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
+from gridpact.community.payments.balances import FOLDER, batches_of, payments_of, read_attempts
 from gridpact.community.payments.held_files import HELD, locate_file
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents, require_payable
@@ -149,13 +149,12 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
             folder=str(office.folder / FOLDER),
         )
         raise InputError([Problem(file, text)])
-    # Compared by identity, because a retry's item equals the first one.
-    items = {id(item) for batch in withdrawn for item in batch.items}
+    ids = {batch.id for batch in withdrawn}
     booked = [
         reference
-        for reference, attempts in trace_attempts(batches, payments_of(office)).items()
+        for reference, attempts in read_attempts(office).items()
         for attempt in attempts
-        if id(attempt.item) in items and (attempt.is_booked or attempt.returned)
+        if attempt.batch_id in ids and (attempt.is_booked or attempt.returned)
     ]
     if booked:
         text = Message(
@@ -166,7 +165,7 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
             "If it left out a single payment, run `{command}`.",
             command=command_line("bank not-executed", office.folder, "INVOICE"),
         ).in_browser(Message("If it left out a single payment, open that under Open amounts."))
-        has_rest = len(booked) < len(items)
+        has_rest = len(booked) < sum(len(batch.items) for batch in withdrawn)
         raise InputError([Problem(file, part) for part in ((text, remedy) if has_rest else [text])])
     with write_database(office.folder) as db:
         set_batch_state(db, withdrawn, "withdrawn")
@@ -227,7 +226,7 @@ def find_outdated(office: Office, removed: Sequence[Batch]) -> Iterator[tuple[st
     for reference, cents in (part for payment in payments for part in payment.parts):
         if reference in references:
             moved_cents[reference] += cents
-    attempts = trace_attempts(batches_of(office), payments)
+    attempts = read_attempts(office)
     issued = issued_documents(office)
     cancelled = {document.cancels for _, _, document in issued}
     for period, _, document in issued:

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.bank import CASH, WRITTEN_OFF, Entry, State
 from gridpact.community.findings import build_stop
-from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments.balances import Due, dues, list_write_off_labels
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
@@ -89,8 +88,7 @@ def list_write_offs(books: Reconciliation, names: Sequence[str]) -> list[OpenIte
     """
     references = {books.find_reference(name): name for name in names}
     for due in dues(books.office):
-        is_remainder = abs(due.cents) <= REMAINDER_MAX_CENTS and not due.sent
-        if due.item.reference in references and not is_remainder:
+        if due.item.reference in references and not due.is_remainder:
             require_at_rest(due, references[due.item.reference])
     return [books.matcher.items[reference] for reference in references]
 

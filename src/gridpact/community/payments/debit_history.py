@@ -7,7 +7,6 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.banking.attempts import trace_attempts
 from gridpact.community.banking.returns import KNOWN_REASONS
 from gridpact.community.banking.sepa import complete_creditors
 from gridpact.community.banking.sepa_xml import find_creditor
@@ -19,17 +18,17 @@ from gridpact.community.payments.balances import (
     FOLDER,
     entries_of,
     payable_documents,
-    payments_of,
+    read_attempts,
 )
 from gridpact.community.payments.lost_attempts import list_lost_attempts
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from gridpact.community.banking.attempts import Attempt
-    from gridpact.community.banking.items import BankRow, Batch, OpenItem
+    from gridpact.community.banking.items import BankRow, Batch, Creditor, OpenItem
     from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
 
@@ -51,7 +50,13 @@ class DebitHistory:
 
     def __init__(self, office: Office, batches: Sequence[Batch]) -> None:
         self._office = office
-        self.attempts = trace_attempts(_complete_batches(office, batches), payments_of(office))
+        creditors = {batch.id: batch.creditor for batch in _complete_batches(office, batches)}
+        stored = read_attempts(office)
+        # A reference whose only order was not executed has an empty list: its next one is a retry.
+        self.attempts = {
+            reference: list(_complete_attempts(stored.get(reference, ()), creditors))
+            for reference in dict.fromkeys(item.reference for b in batches for item in b.items)
+        }
         """The attempts by payment reference, with the return reasons that a person has entered."""
         self.unclear: dict[str, UnclearReturn] = {}
         """The returns that need or have a person's answer, by the label of their entry."""
@@ -116,6 +121,16 @@ class DebitHistory:
 
 def _identify(row: BankRow) -> tuple[BankRow, str]:
     return row, row.place
+
+
+def _complete_attempts(
+    attempts: Sequence[Attempt], creditors: Mapping[str, Creditor | None]
+) -> Iterator[Attempt]:
+    """Yield the attempts of the batches in `creditors`, each with its creditor."""
+    for attempt in attempts:
+        if attempt.batch_id in creditors:
+            creditor = creditors[attempt.batch_id]
+            yield attempt if attempt.creditor == creditor else replace(attempt, creditor=creditor)
 
 
 def _complete_batches(office: Office, batches: Sequence[Batch]) -> Sequence[Batch]:

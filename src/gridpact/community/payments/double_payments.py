@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.banking.attempts import trace_attempts
 from gridpact.community.findings import Finding, Level
-from gridpact.community.payments.balances import account_items, batches_of, payments_of
+from gridpact.community.payments.balances import account_items, batches_of, read_attempts
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
@@ -24,7 +23,7 @@ def check_double_payments(office: Office, references: Container[str]) -> Iterato
     }
     if not withdrawn:
         return
-    attempts = trace_attempts(batches, payments_of(office))
+    attempts = read_attempts(office)
     for item in account_items(office):
         sent = attempts.get(item.reference, ()) if item.reference in references else ()
         made = [attempt.item for attempt in sent if attempt.is_booked and not attempt.returned]

@@ -11,13 +11,13 @@ from gridpact.community.banking.business_days import SUBMISSION_WINDOW
 from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.office import command_line
 from gridpact.community.payments.balances import (
     account_items,
     dues,
     entries_of,
+    find_account,
     list_billed_leavers,
     read_latest_documents,
     read_owners,
@@ -26,7 +26,6 @@ from gridpact.community.payments.balances import (
 )
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
-from gridpact.community.payments.set_offs import find_account
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money
@@ -256,9 +255,7 @@ def _list_arrears(
             text = Message("The direct debit for {number} was returned.", number=number)
         elif item.open_cents > coming_cents and item.due < today:
             # A member was not asked to pay a small amount yet, unlike an opening balance.
-            if documents[reference].carried_forward and reference != make_opening_reference(
-                owners[reference]
-            ):
+            if not item.balance_type and documents[reference].carried_forward:
                 continue
             text = Message("{number} is overdue.", number=number)
         else:

@@ -10,7 +10,7 @@ from gridpact.community.database.bank import WRITTEN_OFF, Entry, State
 from gridpact.community.database.cache import read_member_numbers
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_booked_payments, save_booked_payments
-from gridpact.community.database.opening_balances import OPENING_BALANCE
+from gridpact.community.database.opening_balances import OPENING_BALANCE, parse_account_reference
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
@@ -24,7 +24,7 @@ from gridpact.community.payments.approvals import (
     withdraw_requests,
 )
 from gridpact.community.payments.balances import entries_of, read_owners
-from gridpact.community.payments.opening_balances import read_opening_balances
+from gridpact.community.payments.other_items import read_opening_balances
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.unbilled_amounts import sum_unbilled_nano
 from gridpact.core.model import Clock
@@ -252,7 +252,8 @@ def _list_payments(office: Office, entries: Mapping[int, Entry]) -> Iterator[tup
         is_write_off = entry.state is State.WRITE_OFF
         note = WRITTEN_OFF if is_write_off else IN_CASH if entry.is_cash else BY_BANK
         for reference, cents in entry.payment.parts:
-            yield owners[reference], cents, note
+            # A first payment on account has no stored reference while it is planned.
+            yield owners.get(reference) or parse_account_reference(reference), cents, note
             if is_write_off and reference in sellers:
                 yield sellers[reference], -cents, note
 

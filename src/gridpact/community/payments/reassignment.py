@@ -44,13 +44,14 @@ def select(books: Reconciliation, places: Places, name: str) -> list[int]:
 
 
 def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterable[str]) -> None:
-    """Book an entry on references or on a batch, reversing its earlier booking.
+    """Book an entry on references, a batch or a member's account, reversing its earlier booking.
 
     Raises:
         InputError: `name` is ambiguous, a target is unknown, or the amounts do not add up.
     """
     batches = books.matcher.scanner.batches
-    wanted = list(dict.fromkeys(t if t in batches else books.find_reference(t) for t in targets))
+    row = books.entries[ids[0]].row
+    wanted = list(dict.fromkeys(t if t in batches else books.find_target(t, row) for t in targets))
     for entry_id in ids:
         payment = books.entries[entry_id].payment
         if {*wanted} in ({payment.batch}, {*dict(payment.parts)}):

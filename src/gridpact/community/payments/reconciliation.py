@@ -9,7 +9,12 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.duplicates import Likeness, find_duplicates
 from gridpact.community.banking.items import Payment
-from gridpact.community.banking.matching import Matcher, accept_two_of_three, booking_order
+from gridpact.community.banking.matching import (
+    Matcher,
+    StoredItems,
+    accept_two_of_three,
+    booking_order,
+)
 from gridpact.community.database.bank import (
     WRITTEN_OFF,
     Entry,
@@ -18,15 +23,16 @@ from gridpact.community.database.bank import (
 )
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
+from gridpact.community.database.opening_balances import parse_account_reference
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.qr_bill import list_qr_references
-from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.directory import list_named, person_named, read_people
 from gridpact.community.payments.balances import (
+    account_items,
     entries_of,
     payable_documents,
     read_all_batches,
     read_owners,
-    read_sales_accounts,
     read_set_offs,
 )
 from gridpact.community.payments.ledger_balances import (
@@ -34,6 +40,7 @@ from gridpact.community.payments.ledger_balances import (
     book_manually,
     update_ledger_balances,
 )
+from gridpact.community.payments.other_items import make_account_item
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -72,7 +79,11 @@ class Reconciliation:
         self.office, self._adopted = office, adopted
         self.stored = entries_of(office)
         self.entries = dict(self.stored)
-        issued, sales_accounts = payable_documents(office), read_sales_accounts(office)
+        issued, items = (
+            payable_documents(office),
+            {item.reference: item for item in account_items(office)},
+        )
+        others = [item for item in items.values() if item.is_sales_account or item.balance_type]
         documents = [document for _, _, document in issued]
         self._owners = read_owners(office)
         self._direct = {
@@ -83,19 +94,19 @@ class Reconciliation:
         }
         self._aliases = {
             name: document.reference for document in documents for name in _list_names(document)
-        } | {item.reference: item.reference for item in sales_accounts}
+        } | {name: item.reference for item in others for name in (item.reference, *item.documents)}
         current = {person.id: person.member.party.iban for person in read_people(office.folder)}
         ibans = {
             (iban, document.member.id)
             for _, member, document in issued
             for iban in (current.get(member, ""), document.member.iban)
         }
-        for item in sales_accounts:
+        for item in others:
             ibans.add((current.get(self._owners[item.reference], ""), item.member.id))
         payments = [entry.payment for entry in self.entries.values()]
         batches = [*read_all_batches(office), *adopted]
-        set_offs = read_set_offs(office).items()
-        self.matcher = Matcher(documents, payments, batches, ibans, sales_accounts, set_offs)
+        stored = StoredItems(items, read_set_offs(office), ibans, office.settings.sender.iban)
+        self.matcher = Matcher(documents, payments, batches, stored)
 
     def find_reference(self, name: str) -> str:
         """Return the reference for an invoice number or a reference, which may contain spaces.
@@ -108,6 +119,24 @@ class Reconciliation:
             text = Message("No invoice or credit note has this number or reference.")
             raise InputError([Problem(name, self.explain_direct(name) or text)])
         return reference
+
+    def find_target(self, name: str, row: BankRow) -> str:
+        """Return what `find_reference` does, or the payments on account of a member with the name.
+
+        Raises:
+            InputError: nothing has this name, or a member is named for outgoing money.
+        """
+        try:
+            return self.find_reference(name)
+        except InputError:
+            people, name = read_people(self.office.folder), parse_account_reference(name) or name
+            if row.net_cents <= 0 or not list_named(people, name):
+                raise
+        person = person_named(people, name, name)
+        item = make_account_item(person, row.day)
+        self.matcher.items.setdefault(item.reference, item)
+        self._owners[item.reference] = person.id
+        return item.reference
 
     def explain_direct(self, text: str) -> Message | None:
         """Return the remedy if a text names an invoice that is to be paid to its seller."""

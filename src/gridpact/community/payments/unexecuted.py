@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.banking.attempts import trace_attempts
 from gridpact.community.findings import build_stop
-from gridpact.community.payments.balances import batches_of, payments_of
+from gridpact.community.payments.balances import batches_of, read_attempts
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -33,15 +32,14 @@ def find_unbooked(office: Office, reference: str, file: str, today: date) -> Sen
     Raises:
         InputError: there is no such payment, or there are several.
     """
-    batches = batches_of(office)
-    attempts = trace_attempts(batches, payments_of(office)).get(reference, ())
-    # Compared by identity, because a retry's item equals the first one.
-    unbooked = {id(a.item) for a in attempts if not (a.is_booked or a.returned)}
+    attempts = read_attempts(office).get(reference, ())
+    unbooked = {sent.batch_id for sent in attempts if not (sent.is_booked or sent.returned)}
     payments = [
         SentPayment(batch, item)
-        for batch in batches
+        for batch in batches_of(office)
+        if batch.id in unbooked and file in {"", batch.file}
         for item in batch.items
-        if id(item) in unbooked and file in {"", batch.file}
+        if item.reference == reference
     ]
     if not payments:
         text = Message(
@@ -70,6 +68,7 @@ def count_unexecuted(office: Office) -> Counter[str]:
     batches = batches_of(office)
     if not any(batch.unexecuted for batch in batches):
         return Counter()
-    attempts = trace_attempts(batches, payments_of(office))
-    traced = {id(attempt.item) for own in attempts.values() for attempt in own}
-    return Counter(b.file for b in batches for item in b.items if id(item) not in traced)
+    sent = {(order.batch_id, name) for name, own in read_attempts(office).items() for order in own}
+    return Counter(
+        batch.file for batch in batches for name in batch.unexecuted if (batch.id, name) not in sent
+    )

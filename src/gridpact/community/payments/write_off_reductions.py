@@ -10,8 +10,12 @@ from msgspec import UNSET
 
 from gridpact.community.invoicing.types import WriteOffReduction
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS, limit_cents
-from gridpact.community.payments.balances import account_items, sum_write_offs, trace_carried
-from gridpact.community.payments.set_offs import find_account
+from gridpact.community.payments.balances import (
+    account_items,
+    find_account,
+    sum_write_offs,
+    trace_carried,
+)
 from gridpact.community.periods.issue_log import issued_documents
 
 if TYPE_CHECKING:

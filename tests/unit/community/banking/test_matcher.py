@@ -6,8 +6,8 @@ from datetime import date
 import pytest
 from tests.unit.community.banking.books import COMMUNITY, IBANS, document, member
 
-from gridpact.community.banking.items import BankRow, Batch, BatchItem, Payment
-from gridpact.community.banking.matching import Evidence, Matcher, Similarity
+from gridpact.community.banking.items import BankRow, Batch, BatchItem, Payment, open_items
+from gridpact.community.banking.matching import Evidence, Matcher, Similarity, StoredItems
 
 DAY = date(2026, 6, 15)
 OLD, NEW, OTHER, CREDIT = "R-102", "R-101", "R-201", "G-301"
@@ -89,7 +89,8 @@ def test_an_amount_alone_pays_the_invoice_that_is_due_first():
 
 
 def test_the_communitys_own_iban_names_no_member():
-    matcher = Matcher(DOCUMENTS, (), (), [(COMMUNITY.iban, "m1"), ("XY12345", "m2")])
+    ibans = [(COMMUNITY.iban, "m1"), ("XY12345", "m2")]
+    matcher = Matcher(DOCUMENTS, (), (), StoredItems(open_items(DOCUMENTS), {}, ibans, ""))
     assert matcher.scanner.scan(row(1, f"{COMMUNITY.iban} XY12345")).members == {"m2"}
 
 

@@ -30,6 +30,7 @@ from tests.unit.community.payments.test_accounts import (
 from gridpact.community.actions import bookings
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.database.connection import read_database
 from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import (
@@ -39,7 +40,6 @@ from gridpact.community.payments.balances import (
     list_write_off_labels,
     open_lines,
     paid_and_sent,
-    read_transfers,
     sum_write_offs,
     unconfirmed_refunds,
 )
@@ -68,6 +68,12 @@ def test_only_decided_bank_entries_show_how_far_the_statements_are_booked(close_
     assert booked_until(office) == date(2026, 7, 10)
     bookings.book(office, [], key, LATE, ignored=["E1"])
     assert booked_until(office) == date(2026, 7, 20)
+
+
+def read_transfers(office):
+    with read_database(office.folder) as db:
+        rows = db.execute("SELECT debt, credit, cents, day FROM set_offs").fetchall()
+    return [(*row[:3], date.fromisoformat(row["day"])) for row in rows]
 
 
 def test_a_credit_settles_the_debt_that_has_been_open_longest(close_june):

@@ -26,9 +26,7 @@ from gridpact.community.actions.bookings import (
     draft_booking,
     list_questions,
     list_unmatched,
-    list_write_offs,
     undo,
-    write_off,
 )
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.banking import BankRow, Payment
@@ -36,15 +34,12 @@ from gridpact.community.database.bank import WRITTEN_OFF, Entry, State, select_r
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.opening_balances import (
     OPENING_BALANCE,
-    make_opening_reference,
     post_opening_balance,
 )
-from gridpact.community.invoicing.types import Line, Vat
 from gridpact.community.office import Office
-from gridpact.community.payments.balances import entries_of
-from gridpact.community.payments.cash import record_cash_payment
+from gridpact.community.payments.balances import account_items, dues, entries_of
+from gridpact.community.payments.cash import list_write_offs, record_cash_payment, write_off
 from gridpact.community.payments.ledger_balances import BY_BANK, IN_CASH, update_ledger_balances
-from gridpact.community.payments.opening_balances import list_opening_documents
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError
 from gridpact.core.units import NANO_PER_CENT
@@ -262,20 +257,11 @@ def test_an_opening_balance_is_due_at_once_and_only_a_debt_is_carried_forward(ju
     with write_database(june.folder) as db:
         for member, cents in (("m1", 1), ("m2", -250), ("m3", 5), ("m3", -5)):
             post_opening_balance(db, member, cents, day)
-    expected = [("m1", "Ada Moser", 1, True), ("m2", "Sun GmbH", -250, False)]
-    expected.append(("m3", "Ben Kern", 0, False))
-    for issued, (member, name, cents, is_carried) in zip(
-        list_opening_documents(june), expected, strict=True
-    ):
-        document = issued.document
-        assert (issued.period, issued.member, document.kind) == ("", member, "invoice")
-        assert (document.seller.name, document.buyer.name) == ("Sonnfeld", name)
-        assert {document.issued, document.due, document.first_day, document.last_day} == {day}
-        assert (document.owed_cents, document.carried_forward) == (cents, is_carried)
-        assert document.lines == (
-            Line(
-                what=OPENING_BALANCE, quantity_milli=0, price_micro=0, net_cents=cents, vat=Vat("O")
-            ),
-        )
-        assert Reconciliation(june).find_reference(f"opening-{member}") == document.reference
-        assert (document.reference, document.mandate) == (make_opening_reference(member), None)
+    items = [item for item in account_items(june) if item.balance_type == "opening_balance"]
+    assert [(item.member.name, item.owed_cents, item.due) for item in items] == [
+        ("Ada Moser", 1, day),
+        ("Sun GmbH", -250, day),
+        ("Ben Kern", 0, day),
+    ]
+    assert [due.item for due in dues(june) if due.carried_from] == items[:1]
+    assert Reconciliation(june).find_reference("opening-m2") == items[1].reference

@@ -33,13 +33,15 @@ from tests.unit.community.payments.test_reconciliation import (
     store_payments,
 )
 
-from gridpact.community.actions.bookings import confirm_refunds, write_off
+from gridpact.community.actions.bookings import confirm_refunds
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.banking import Batch, BatchItem, Payment
 from gridpact.community.database.bank import State, import_payments
+from gridpact.community.database.batches import delete_batches, insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.opening_balances import post_opening_balance
 from gridpact.community.invoicing import Mandate
+from gridpact.community.payments.cash import write_off
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.payments.reconciliation import Reconciliation
 
@@ -52,15 +54,28 @@ def no_pdfs(monkeypatch):
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
 
+def plan_after(office, sent, now=NOW, **options):
+    """Plan the files while some batches are with the bank."""
+    with write_database(office.folder) as db:
+        for batch in sent:
+            insert_batch(db, batch, "pending")
+    files = plan_files(office, sent, now, **options)
+    with write_database(office.folder) as db:
+        delete_batches(db, sent)
+    return files
+
+
 def plan(office, *sent, now=NOW, **options):
     """Return the cents by end-to-end id, and the location and parameters of each problem."""
-    files = plan_files(office, sent, now, **options)
+    files = (
+        plan_after(office, sent, now, **options) if sent else plan_files(office, (), now, **options)
+    )
     cents = {item.end_to_end_id: item.cents for batch in files.batches for item in batch.items}
     return cents, [(p.where, p.message_source.parameters) for p in files.left_out]
 
 
 def read_debits(office, tag, *sent):
-    root = etree.fromstring(plan_files(office, sent, NOW).collection)
+    root = etree.fromstring(plan_after(office, sent).collection)
     return [element.text for element in root.iterfind(f".//{{*}}{tag}")]
 
 
@@ -112,15 +127,15 @@ def test_members_share_a_mandate_reference_only_with_their_account(july):
         ("M-1", None, ["RCUR"]),
         ("M-0", None, ["FRST"]),
         ("M-0", date(2026, 1, 10), ["RCUR"]),
-        ("M-1", date(2025, 1, 10), ["FRST"]),
+        ("M-0", date(2025, 1, 10), ["FRST"]),
     ],
 )
 def test_an_earlier_debit_belongs_to_a_mandate_by_its_signature_or_else_its_reference(
-    shared_july, route, signed, sequences
+    july, route, signed, sequences
 ):
     ada = BatchItem(ADA_JUNE, 96, route, signed=signed)
     bens = [BatchItem(name, 96, "M-3") for name in (BEN_JUNE, BEN_JULY)]
-    assert read_debits(shared_july, "SeqTp", Batch("DD-1", JUNE_DUE, (ada, *bens))) == sequences
+    assert read_debits(july, "SeqTp", Batch("DD-1", JUNE_DUE, (ada, *bens))) == sequences
 
 
 def test_a_use_before_gridpact_counts_from_the_signature_with_its_first_reference(june):

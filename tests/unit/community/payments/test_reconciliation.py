@@ -7,7 +7,7 @@ import pytest
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, edit_members
 
 from gridpact.community.banking import BankRow, Batch, BatchItem, Payment
-from gridpact.community.database.bank import CASH, State, import_payments
+from gridpact.community.database.bank import CASH, WRITTEN_OFF, State, import_payments
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.office import KEY
@@ -222,8 +222,9 @@ def test_undoing_an_import_reopens_only_the_entries_that_depend_on_it(july):
         (State.UNMATCHED, None, None, State.VOID),
         (State.WRITE_OFF, BEN_JULY, None, State.WRITE_OFF),
     ]
-    for state, reference, similar_id, _ in cases:
+    for state, reference, similar_id, _ in cases[:-1]:
         add(books, state, row(10), reference, similar_id)
+    add(books, State.WRITE_OFF, BankRow(row(10).day, 10, WRITTEN_OFF), BEN_JULY)
     books.commit(key := key_of(july))
     assert reject(undo_import, july, range(1, 8), (), key) == ("", {})
     assert entries_of(july) == books.entries

@@ -12,7 +12,7 @@ from gridpact.community.actions.bookings import confirm_refunds
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY
-from gridpact.community.payments.balances import read_sales_accounts, unconfirmed_refunds
+from gridpact.community.payments.balances import account_items, unconfirmed_refunds
 from gridpact.community.payments.batches import files_for_bank, prepare
 from gridpact.community.payments.direct import mark_for_sellers, read_direct_items, unmark_paid
 from gridpact.core.errors import InputError
@@ -36,7 +36,7 @@ def list_marks(office):
 def test_proceeds_wait_until_they_reach_the_minimum_or_are_released(market):
     office = configure(market, minimum_amount=1)
     pay_cash(office, BEN_TO_SOL, 99, PAID)
-    (account,) = read_sales_accounts(office)
+    (account,) = (item for item in account_items(office) if item.is_sales_account)
     assert (account.member.name, account.documents, account.due) == ("Sol", (SOL,), PAID)
     assert plan_sols_payouts(office) == []
     pay_cash(office, BEN_TO_SOL, 1, PAID)

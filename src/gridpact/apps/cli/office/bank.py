@@ -150,6 +150,8 @@ def assign(
 ) -> None:
     """Assign a bank entry to an invoice, or reassign it.
 
+    With a member's name or number instead of an invoice, the entry is a payment on account.
+
     Example: `gridpact community bank assign sonnfeld E17=2026-0004`
     """
     import_(

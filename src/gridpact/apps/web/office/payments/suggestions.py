@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.office.payments.entry_rows import ListedEntry, describe_entry
 from gridpact.apps.web.office.payments.listing import spell_amount
 from gridpact.community.actions.bookings import list_questions
+from gridpact.community.membership.directory import read_people
+from gridpact.community.payments.other_items import make_account_item
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
     from gridpact.community.banking import BankRow, Batch, OpenItem
     from gridpact.community.database.bank import Entry
     from gridpact.community.views.finances import Finances
 
-ITEMS_SHOWN = 15
+ITEMS_SHOWN, ACCOUNTS_SHOWN = 15, 3
 _REASONS = (
     Message("Reference matches"),
     Message("IBAN matches"),
@@ -59,9 +62,9 @@ def suggest(finances: Finances, entries: Iterable[Entry]) -> list[Choices]:
     ]
 
 
-def search_items(finances: Finances, cents: int, query: str) -> list[OpenItem]:
+def search_items(finances: Finances, row: BankRow, query: str) -> list[OpenItem]:
     """Return the invoices that match a query, or the open ones without it, nearest amount first."""
-    words, matches = query.casefold().split(), []
+    words, matches, cents = query.casefold().split(), [], row.cents
     for item in finances.books.matcher.items.values():
         party, amount = item.member, spell_amount(item.open_cents)
         text = " ".join((party.name, party.street, item.reference, *item.documents, amount))
@@ -72,7 +75,20 @@ def search_items(finances: Finances, cents: int, query: str) -> list[OpenItem]:
             matches.append(item)
     matches.reverse()
     matches.sort(key=lambda item: (not item.open_cents, abs(item.open_cents - cents)))
-    return matches[:ITEMS_SHOWN]
+    shown = {item.reference: item for item in matches[:ITEMS_SHOWN]}
+    for item in islice(_search_accounts(finances, row, words), ACCOUNTS_SHOWN):
+        shown.setdefault(item.reference, finances.books.matcher.items.get(item.reference, item))
+    return list(shown.values())
+
+
+def _search_accounts(finances: Finances, row: BankRow, words: list[str]) -> Iterator[OpenItem]:
+    """Yield the payments on account of the members who match a query, or else the payer."""
+    for person in read_people(finances.office.folder) if row.net_cents > 0 else ():
+        party = person.member.party
+        text = f"{party.name} {party.street}".casefold()
+        is_payer = party.name.casefold() in row.text.casefold() or "" != row.iban == party.iban
+        if not person.is_forgotten and (all(w in text for w in words) if words else is_payer):
+            yield make_account_item(person, row.day)
 
 
 def _explain(finances: Finances, row: BankRow, item: OpenItem) -> Suggestion:

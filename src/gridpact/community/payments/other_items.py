@@ -1,0 +1,84 @@
+"""Open items without a document: opening balances, payments on account and sales accounts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.banking.items import OpenItem
+from gridpact.community.database.cache import cache_query
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.opening_balances import (
+    make_account_reference,
+    make_opening_reference,
+    name_account,
+    name_opening_balance,
+    select_accounts,
+    select_opening_balances,
+)
+from gridpact.community.database.sales import make_sales_reference, select_credited
+from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.membership.directory import read_people
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from datetime import date
+
+    from gridpact.community.invoicing.types import Document
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+
+read_opening_balances = cache_query(select_opening_balances)
+_read_accounts = cache_query(select_accounts)
+
+
+def list_balances(office: Office) -> list[OpenItem]:
+    """Return the opening balances and payments on account, without what is paid on them.
+
+    They have no mandate, because a direct debit must be announced by an invoice.
+    """
+    balances, accounts = read_opening_balances(office.folder), _read_accounts(office.folder)
+    if not (balances or accounts):
+        return []
+    people = {person.id: person for person in read_people(office.folder)}
+    items = [
+        OpenItem(
+            reference=make_opening_reference(member),
+            member=people[member].member.party,
+            documents=(name_opening_balance(member),),
+            due=day,
+            owed_cents=cents,
+            balance_type="opening_balance",
+        )
+        for member, (cents, day) in balances.items()
+    ]
+    return items + [make_account_item(people[member], day) for member, day in accounts.items()]
+
+
+def make_account_item(person: Person, day: date) -> OpenItem:
+    """Return the empty item on which a member's payments on account are booked."""
+    return OpenItem(
+        reference=make_account_reference(person.id),
+        member=person.member.party,
+        documents=(name_account(person.id),),
+        due=day,
+        owed_cents=0,
+        balance_type="payment_on_account",
+    )
+
+
+def list_sales_accounts(office: Office, documents: Iterable[Document]) -> list[OpenItem]:
+    """Return an item for the money that was collected for each seller, without its payouts."""
+    sellers = {parse_issuer(item.number): item.seller for item in documents if item.organiser}
+    with read_database(office.folder) as db:
+        return [
+            OpenItem(
+                reference=(reference := make_sales_reference(seller)),
+                member=party,
+                documents=(reference,),
+                due=credited.day,
+                owed_cents=-credited.cents,
+                is_sales_account=True,
+            )
+            for seller, party in sellers.items()
+            if (credited := select_credited(db, seller))
+        ]
