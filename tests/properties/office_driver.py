@@ -43,7 +43,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import format_member
 from gridpact.community.membership.sites import Site
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.payments import cash
+from gridpact.community.payments import write_offs
 from gridpact.community.payments.balances import (
     account_items,
     dues,
@@ -399,7 +399,7 @@ class Sequence:
             due = self.rng.choice(free)
             reference = due.item.reference
             [entry] = self.request(
-                lambda office: cash.write_off(office, [reference], self.key, self.today),
+                lambda office: write_offs.write_off(office, [reference], self.key, self.today),
                 WriteOff([reference]),
             )
             open_cents = self.sum_open(lambda entry: entry.day <= self.read_until)[reference]

@@ -44,7 +44,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
 from gridpact.community.payments.balances import open_lines
 from gridpact.community.payments.batches import prepare
-from gridpact.community.payments.cash import write_off
+from gridpact.community.payments.write_offs import write_off
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict

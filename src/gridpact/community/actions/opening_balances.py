@@ -15,7 +15,7 @@ from gridpact.community.database.opening_balances import (
     post_opening_balance,
 )
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.payments.cash import require_no_write_off
+from gridpact.community.payments.balances import require_bookable
 from gridpact.community.payments.ledger_balances import (
     book_manually,
     check_manual_bookings,
@@ -67,7 +67,7 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
         ]
         for member, name, old_cents, cents in balances:
             if cents != old_cents:
-                require_no_write_off(office, make_opening_reference(member), name)
+                require_bookable(office, make_opening_reference(member), name)
         findings = check_manual_bookings(office, _sum_new_amounts(balances), OPENING_BALANCE)
         return Plan(balances, findings, compute_digest((balances, self.day)))
 

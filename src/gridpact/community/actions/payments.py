@@ -38,9 +38,7 @@ from gridpact.community.payments.batches import (
 )
 from gridpact.community.payments.cash import (
     add_cash_payment,
-    list_write_offs,
     record_cash_payment,
-    write_off,
 )
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.double_payments import check_double_payments
@@ -48,6 +46,7 @@ from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
 from gridpact.community.payments.orders import explain_erased_member
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.write_offs import list_write_offs, sum_by_member, write_off
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.checks import check_batches, check_statements
@@ -226,7 +225,7 @@ class WriteOff(Action[list[OpenItem], list[Entry]]):
             if abs(item.open_cents) > REMAINDER_MAX_CENTS
         )
         findings = list_findings("large_write_off", Level.CONFIRM, texts)
-        cents = books.sum_by_member((item.reference, item.open_cents) for item in items)
+        cents = sum_by_member(office, items)
         findings += check_manual_bookings(office, cents, WRITTEN_OFF)
         return replace(_plan_items(office, self.invoices), findings=findings)
 

@@ -151,9 +151,7 @@ def save_entry(db: Connection, old: Entry | None, new: Entry, *, today: date = d
     """
     if new.type is not EntryType.WRITE_OFF:
         _save_row(db, old, new)
-    elif old is None:
-        insert_write_off(db, new.id, *new.payment.parts[0], new.row.day)
-    else:
+    else:  # It is stored already, and can only be undone.
         reverse_write_off(db, new.id, today)
 
 

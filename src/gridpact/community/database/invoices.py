@@ -127,11 +127,13 @@ def select_documents(db: Connection) -> list[tuple[str, str, Document]]:
     return [(period, member, _decode_document(content)) for period, member, content in rows]
 
 
-def select_latest_document(db: Connection, reference: str) -> Document | None:
-    """Return the last document with a payment reference, if it has any."""
+def select_latest_document(db: Connection, reference: str, until: date) -> Document | None:
+    """Return the last document with a payment reference up to a day, if there is one."""
     query = "SELECT content FROM invoices WHERE reference = ? ORDER BY rowid DESC"
-    row = db.execute(query, (reference,)).fetchone()
-    return _decode_document(row["content"]) if row else None
+    documents = (
+        _decode_document(row["content"]) for row in db.execute(query, (reference,)).fetchall()
+    )
+    return next((document for document in documents if document.issued <= until), None)
 
 
 def select_awaited(db: Connection) -> dict[str, str]:

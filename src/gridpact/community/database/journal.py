@@ -52,6 +52,18 @@ class Account(StrEnum):
     """The result of earlier years. It is computed for the trial balance and never posted."""
 
 
+RESULT_ACCOUNTS = (
+    Account.ENERGY_SALES,
+    Account.FEES,
+    Account.OTHER_INCOME,
+    Account.ENERGY_PURCHASES,
+    Account.OTHER_COSTS,
+    Account.BANK_CHARGES,
+    Account.WRITE_OFFS,
+)
+"""The accounts of income and expenses, in the order of reports."""
+
+
 class CashEntryId(NamedTuple):
     """The id of a cash entry, as opposed to that of a bank entry."""
 
@@ -113,7 +125,7 @@ def post(
 
 
 def select_latest_postings(
-    db: Connection, reference: str, until: date = date.max
+    db: Connection, reference: str, until: date
 ) -> dict[bool, tuple[int, date]]:
     """Return the id and day of a reference's latest debit (True) and latest credit (False)."""
     rows = db.execute(

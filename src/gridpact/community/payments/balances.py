@@ -22,6 +22,7 @@ from gridpact.community.database.cache import cache_accounts, cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_awaited, select_owners
 from gridpact.community.database.orders import select_attempts
+from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.member_types import find_shared_names, label_member
@@ -29,6 +30,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.payments.other_items import list_balances, list_sales_accounts
 from gridpact.community.periods.issue_log import MemberDocument, issued_documents
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -345,6 +347,41 @@ def _name_document(numbers: Sequence[str]) -> str:
     if len(numbers) % 2:
         return f"{numbers[-1]}, replaces {numbers[-3]}"
     return f"{numbers[-1]}, cancels {numbers[-2]}"
+
+
+def require_at_rest(due: Due, name: str) -> None:
+    """Raise InputError if an amount is in a SEPA file, or its document awaits a replacement."""
+    if due.sent:
+        message = Message("The amount is in a SEPA file for {day}.", day=due.sent)
+        raise InputError([Problem(name, message)])
+    if due.waits_for:
+        message = Message(
+            "The document was cancelled, and no money moves until it is replaced. "
+            "Close {period} again.",
+            period=due.waits_for,
+        )
+        raise InputError([Problem(name, message)])
+
+
+def require_bookable(office: Office, reference: str, name: str) -> None:
+    """Raise InputError if an amount is written off, so that lowering it would leave a credit."""
+    if labels := list_write_off_labels(office, reference):
+        text = Message(
+            "The amount was written off. Undo the write-off {entry} first.", entry=", ".join(labels)
+        )
+        raise build_stop("written_off", [Problem(name, text)])
+
+
+def describe_bad_debts(office: Office) -> dict[str, Message]:
+    """Return a sentence for each reference whose debt is lost, unless that is a small remainder."""
+    written_off = sum_write_offs(office)
+    return {
+        item.reference: Message(
+            "The member's debt on {number} was written off.", number=item.documents[-1]
+        )
+        for item in account_items(office)
+        if written_off.get(item.reference, 0) > REMAINDER_MAX_CENTS
+    }
 
 
 def describe_late_payment(office: Office, reference: str) -> Message | None:

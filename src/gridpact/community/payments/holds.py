@@ -11,17 +11,16 @@ from gridpact.community.banking.business_days import SUBMISSION_WINDOW
 from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
-from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.office import command_line
 from gridpact.community.payments.balances import (
     account_items,
+    describe_bad_debts,
     dues,
     entries_of,
     find_account,
     list_billed_leavers,
     read_latest_documents,
     read_owners,
-    sum_write_offs,
     to_replace,
 )
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
@@ -236,7 +235,7 @@ def _list_arrears(
 ) -> Iterator[tuple[str, Message]]:
     """Yield each member that has not paid something, with a sentence that says what."""
     owners, documents = read_owners(office), read_latest_documents(office)
-    cancelled, written_off = to_replace(office), sum_write_offs(office)
+    cancelled, bad_debts = to_replace(office), describe_bad_debts(office)
     for item in account_items(office):
         reference, number = item.reference, item.documents[-1]
         sent = attempts.get(reference, ())
@@ -244,8 +243,8 @@ def _list_arrears(
         coming_cents = max(0, sum_underway(sent)) + max(0, debited.get(reference, 0))
         if item.is_sales_account:
             continue
-        if written_off.get(reference, 0) > REMAINDER_MAX_CENTS:
-            text = Message("The member's debt on {number} was written off.", number=number)
+        if reference in bad_debts:
+            text = bad_debts[reference]
         elif reference in cancelled:
             document = documents[reference]
             if document.sign * document.total_cents + item.open_cents <= sum_underway(sent):

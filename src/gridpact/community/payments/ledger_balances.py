@@ -38,6 +38,7 @@ from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.ledger.supply.bills import parse_seller
 from gridpact.markets.sharing.rules import has_supply_contracts
+from gridpact.node.client.outages import NodeDownError
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -69,6 +70,17 @@ def update_ledger_balances(office: Office, key: SigningKey) -> None:
     foreign = sum_foreign_bookings(office) if members else {}
     members = [member for member in members if member not in foreign]
     withdraw_requests(office, key, Purpose.PAYMENT, members, excesses)
+
+
+def follow_booking(office: Office, key: SigningKey, *, is_new: bool) -> None:
+    """Update the ledger's balances. After a new booking, an outage only leaves them behind."""
+    try:
+        update_ledger_balances(office, key)
+    except NodeDownError:
+        if not is_new:
+            raise
+        # The entries are booked, and an error would lead people to enter them again.
+        office.is_ledger_behind = True
 
 
 def check_balances(office: Office, entries: Mapping[int, Entry]) -> list[Finding]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.matching import booking_order
 from gridpact.community.database.bank import PENDING, State
-from gridpact.community.payments.cash import require_no_write_off
+from gridpact.community.payments.balances import require_bookable
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -65,7 +65,7 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
     allocation = allocation or books.matcher.allocate_oldest_first(entry.row, wanted)
     if allocation is None:
         for target in wanted:
-            require_no_write_off(books.office, target, name)
+            require_bookable(books.office, target, name)
         items, currency = books.matcher.items, books.office.settings.currency
         open_cents = sum(items[target].open_cents for target in wanted if target in items)
         text = Message(

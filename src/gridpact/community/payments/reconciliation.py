@@ -16,7 +16,6 @@ from gridpact.community.banking.matching import (
     booking_order,
 )
 from gridpact.community.database.bank import (
-    WRITTEN_OFF,
     Entry,
     State,
     save_entry,
@@ -37,14 +36,12 @@ from gridpact.community.payments.balances import (
 )
 from gridpact.community.payments.ledger_balances import (
     begin_tracking,
-    book_manually,
-    update_ledger_balances,
+    follow_booking,
 )
 from gridpact.community.payments.other_items import make_account_item
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.node.client.outages import NodeDownError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -85,7 +82,7 @@ class Reconciliation:
         )
         others = [item for item in items.values() if item.is_sales_account or item.balance_type]
         documents = [document for _, _, document in issued]
-        self._owners = read_owners(office)
+        owners = read_owners(office)
         self._direct = {
             name.upper(): document
             for _, _, document in issued_documents(office)
@@ -102,7 +99,7 @@ class Reconciliation:
             for iban in (current.get(member, ""), document.member.iban)
         }
         for item in others:
-            ibans.add((current.get(self._owners[item.reference], ""), item.member.id))
+            ibans.add((current.get(owners[item.reference], ""), item.member.id))
         payments = [entry.payment for entry in self.entries.values()]
         batches = [*read_all_batches(office), *adopted]
         stored = StoredItems(items, read_set_offs(office), ibans, office.settings.sender.iban)
@@ -135,7 +132,6 @@ class Reconciliation:
         person = person_named(people, name, name)
         item = make_account_item(person, row.day)
         self.matcher.items.setdefault(item.reference, item)
-        self._owners[item.reference] = person.id
         return item.reference
 
     def explain_direct(self, text: str) -> Message | None:
@@ -261,10 +257,9 @@ class Reconciliation:
         """Save the changed entries, and then bring the ledger's balances up to date.
 
         Args:
-            today: the day on which write-offs are undone.
+            today: the day of a reversal, for entries that are not undone on their own day.
         Raises:
-            InputError: a return would be left without its payment, or a write-off waits for an
-                approval.
+            InputError: a return would be left without its payment.
         """
         changes = [
             (old, new)
@@ -282,34 +277,12 @@ class Reconciliation:
         self.office.finish(key)
         begin_tracking(self.office)  # Otherwise a forged booking would be evened out unseen.
         if changes or self._adopted:
-            written_off = self.sum_by_member(
-                part
-                for old, new in changes
-                if old is None and new.state is State.WRITE_OFF
-                for part in new.payment.parts
-            )
-            with (
-                book_manually(self.office, key, written_off, WRITTEN_OFF),
-                write_database(self.office.folder) as db,
-            ):
+            with write_database(self.office.folder) as db:
                 for batch in self._adopted:
                     insert_batch(db, batch)
                 for old, new in changes:
                     save_entry(db, old, new, today=today)
-        try:
-            update_ledger_balances(self.office, key)
-        except NodeDownError:
-            if not (changes or self._adopted):
-                raise
-            # The entries are booked, and an error would lead people to enter them again.
-            self.office.is_ledger_behind = True
-
-    def sum_by_member(self, parts: Iterable[tuple[str, int]]) -> dict[str, int]:
-        """Add up cents that are given by payment reference for each member's id."""
-        sums: dict[str, int] = defaultdict(int)
-        for reference, cents in parts:
-            sums[self._owners[reference]] += cents
-        return sums
+        follow_booking(self.office, key, is_new=bool(changes or self._adopted))
 
     def _list_unmatched(self) -> list[Entry]:
         return [entry for entry in self.entries.values() if entry.state is State.UNMATCHED]

@@ -83,13 +83,13 @@ def test_rows_that_were_uploaded_by_hand_are_not_booked_again(community):
 @pytest.mark.parametrize(
     ("module", "step"),
     [
-        (reconciliation, "update_ledger_balances"),
+        (reconciliation, "follow_booking"),
         (bookings, "record_imported"),
         (inbox, "move_file"),
     ],
 )
 def test_the_next_pass_completes_an_interrupted_booking(community, monkeypatch, module, step):
-    def stop(*_):
+    def stop(*_, **__):
         raise SystemExit(9)
 
     (community.folder / "inbox").mkdir()

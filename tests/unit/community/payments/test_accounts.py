@@ -37,7 +37,7 @@ from gridpact.community.database.year_lock import save_locked_year
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import KEY, Office
-from gridpact.community.payments import cash
+from gridpact.community.payments import write_offs
 from gridpact.community.payments.balances import account_items, unconfirmed_refunds
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.cash import record_cash_payment
@@ -114,7 +114,7 @@ def take_back_june(office):
 
 
 def write_off(office, document):
-    return cash.write_off(office, [document.number], unlock(office.folder / KEY), LATE)
+    return write_offs.write_off(office, [document.number], unlock(office.folder / KEY), LATE)
 
 
 def pay_cash(office, number, cents, day=date(2026, 7, 5)):

@@ -38,9 +38,10 @@ from gridpact.community.database.opening_balances import (
 )
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items, dues, entries_of
-from gridpact.community.payments.cash import list_write_offs, record_cash_payment, write_off
+from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.ledger_balances import BY_BANK, IN_CASH, update_ledger_balances
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.write_offs import list_write_offs, write_off
 from gridpact.core.errors import InputError
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.rules.transactions import Kind

@@ -41,9 +41,9 @@ from gridpact.community.database.batches import delete_batches, insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.opening_balances import post_opening_balance
 from gridpact.community.invoicing import Mandate
-from gridpact.community.payments.cash import write_off
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.write_offs import write_off
 
 JUNE_DUE = date(2026, 7, 17)
 NOW = datetime(2026, 8, 3, 9, tzinfo=UTC)

@@ -7,13 +7,14 @@ import pytest
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, edit_members
 
 from gridpact.community.banking import BankRow, Batch, BatchItem, Payment
-from gridpact.community.database.bank import CASH, WRITTEN_OFF, State, import_payments
+from gridpact.community.database.bank import CASH, State, import_payments
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import entries_of
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.write_offs import write_off
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -224,8 +225,9 @@ def test_undoing_an_import_reopens_only_the_entries_that_depend_on_it(july):
     ]
     for state, reference, similar_id, _ in cases[:-1]:
         add(books, state, row(10), reference, similar_id)
-    add(books, State.WRITE_OFF, BankRow(row(10).day, 10, WRITTEN_OFF), BEN_JULY)
     books.commit(key := key_of(july))
+    (entry,) = write_off(july, [BEN_JULY], key, row(10).day)
+    books.entries[entry.id] = entry
     assert reject(undo_import, july, range(1, 8), (), key) == ("", {})
     assert entries_of(july) == books.entries
     assert [undo_import(july, range(7, 9), [1, 2], key) for _ in range(2)] == [2, 0]

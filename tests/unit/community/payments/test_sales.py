@@ -29,9 +29,10 @@ from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, dues, open_lines, paid_and_sent
-from gridpact.community.payments.cash import record_cash_payment, write_off
+from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.write_offs import write_off
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.invoice_list import list_invoices

@@ -28,11 +28,11 @@ from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.database import bank
+from gridpact.community.database.write_offs import insert_write_off
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.labels import list_prepayments
 from gridpact.community.office import KEY, Office
-from gridpact.community.payments import cash
+from gridpact.community.payments import write_offs
 from gridpact.community.payments.balances import entries_of, sum_write_offs
 from gridpact.community.views.books.records import read_records
 from gridpact.core.errors import InputError
@@ -45,7 +45,7 @@ JUNE, JULY = "2026-06", "2026-07"
 
 
 def write_off(office, number):
-    cash.write_off(office, [number], unlock(office.folder / KEY), date(2026, 7, 30))
+    write_offs.write_off(office, [number], unlock(office.folder / KEY), date(2026, 7, 30))
 
 
 def lower_fee(office, fee):
@@ -158,7 +158,7 @@ def test_a_replacement_of_the_correcting_invoice_lowers_the_write_off_once(offic
 def test_a_replacement_of_the_written_off_invoice_asks_for_the_corrected_amount(office):
     office, key = lower_fee(office, 4), unlock(office.folder / KEY)
     june, july = list_documents(office, BEN)
-    cash.write_off(office, [july.number], key, LATE)
+    write_offs.write_off(office, [july.number], key, LATE)
     assert sum_vat_taken_back(office) == 2 * 99
     cancel(office, june.number, key, LATE)
     close(office, JUNE, key, LATE)
@@ -190,7 +190,7 @@ def test_an_overpayment_of_the_correcting_invoice_leaves_the_vat_of_the_write_of
 def test_corrections_of_two_periods_leave_no_cent_to_pay_out(close_june):
     close_month(office := close_june(fee_per_month=2.03, vat='"standard"'), 7)
     key = unlock(office.folder / KEY)
-    cash.write_off(office, [item.number for item in list_documents(office, BEN)], key, LATE)
+    write_offs.write_off(office, [item.number for item in list_documents(office, BEN)], key, LATE)
     for period in (JUNE, JULY):
         Community(configure(office, fee_per_month=0).folder).apply(CorrectPeriod(period, ["fees"]))
     close(Office.open(office.folder), "2026-08", key, LATE)
@@ -212,7 +212,7 @@ def test_a_credit_reaches_another_period_last_and_spares_its_remainder(
     pay_cash(office, june.number, 596 - unpaid_cents)
     Community(office.folder).apply(SetOpeningBalances("Ben Kern;10", date(2026, 7, 1)))
     office, key = Office.open(office.folder), unlock(office.folder / KEY)
-    cash.write_off(office, [june.number, july.number, "opening-m3"], key, LATE)
+    write_offs.write_off(office, [june.number, july.number, "opening-m3"], key, LATE)
     august = list_documents(bill_row(office, -900, JULY, "2026-08"), BEN)[2]
     assert [item.cents for item in august.write_off_reductions] == lowered
 
@@ -222,7 +222,7 @@ def test_nobody_repays_a_refund_that_was_written_off(close_june):
     pay_cash(office, june.number, 115)
     office = bill_row(office, -596, JUNE, JULY)
     key = unlock(office.folder / KEY)
-    cash.write_off(office, [list_documents(office, BEN)[1].number], key, LATE)
+    write_offs.write_off(office, [list_documents(office, BEN)[1].number], key, LATE)
     office = bill_row(office, 596, JUNE, "2026-08")
     assert (read_state(office, BEN), sum_vat_taken_back(office)) == ((0, [0, 0, 115]), 0)
     cancel(office, list_documents(office, BEN)[2].number, key, LATE)
@@ -234,7 +234,7 @@ def test_a_lowered_write_off_moves_no_earlier_set_off(close_june):
     office = bill_row(office, 100, "", "2026-08")
     june, _, august = list_documents(office, BEN)
     book_entries(office, "2026-09-01", [(300, f"For {august.reference}", june.member.iban)])
-    cash.write_off(office, [june.number], unlock(office.folder / KEY), LATE)
+    write_offs.write_off(office, [june.number], unlock(office.folder / KEY), LATE)
     office = bill_row(office, -150, JUNE, "2026-09", date(2026, 10, 1))
     assert read_state(office, BEN) == (246, [0, 596, 0, 0])
 
@@ -242,7 +242,7 @@ def test_a_lowered_write_off_moves_no_earlier_set_off(close_june):
 def test_a_negative_invoice_that_is_due_keeps_its_set_off(close_june):
     (june,) = list_documents(office := close_june(), BEN)
     office = bill_row(office, 900, "", JULY, date(2026, 8, 3))
-    cash.write_off(
+    write_offs.write_off(
         office, [list_documents(office, BEN)[1].number], unlock(office.folder / KEY), LATE
     )
     Community(office.folder).apply(AddManualRow("Ben Kern", 200, "Service"))
@@ -256,7 +256,7 @@ def test_two_periods_share_the_write_off_onto_which_they_were_carried(close_june
     close_month(office := close_june(fee_per_month=2, minimum_amount=5), 7)
     july, key = list_documents(office, BEN)[1], unlock(office.folder / KEY)
     pay_cash(office, july.number, 292, LATE)
-    cash.write_off(office, [july.number], key, LATE)
+    write_offs.write_off(office, [july.number], key, LATE)
     for period in (JUNE, JULY):
         Community(configure(office, fee_per_month=0).folder).apply(CorrectPeriod(period, ["fees"]))
     close(office := Office.open(office.folder), "2026-08", key, LATE)
@@ -268,7 +268,7 @@ def test_two_periods_share_the_write_off_onto_which_they_were_carried(close_june
 def test_a_write_off_of_an_earlier_release_still_takes_back_no_vat(close_june, monkeypatch):
     office = close_june(fee_per_month=5, vat='"standard"')
     with monkeypatch.context() as patch:
-        patch.setattr(bank, "insert_write_off", partial(bank.insert_write_off, with_vat=False))
+        patch.setattr(write_offs, "insert_write_off", partial(insert_write_off, with_vat=False))
         write_off(office, list_documents(office, BEN)[0].number)
     office = lower_fee(office, 4)
     assert (read_state(office, BEN), sum_vat_taken_back(office)) == ((595, [0, 595]), 0)

@@ -111,20 +111,19 @@ SELECT * FROM (
 
 INSERT INTO account_entries (type, reference, day, cents, voucher_id)
 SELECT CASE
-    WHEN state = 'write_off' THEN 'write_off'
     WHEN place = 'cash' THEN 'cash'
     WHEN reason != ''
         OR (reference, -bookings.cents) IN (SELECT reference, cents FROM sepa_items) THEN 'return'
     ELSE 'payment'
 END, reference, day, -bookings.cents, id
-FROM bookings JOIN vouchers ON id = entry_id ORDER BY bookings.rowid;
+FROM bookings JOIN vouchers ON id = entry_id WHERE state != 'write_off' ORDER BY bookings.rowid;
 
--- A write-off that was undone has no booking left, but the journal has its reference.
+-- Write-offs were edited, but the journal has each change with its day.
 INSERT INTO account_entries (type, reference, day, cents, voucher_id)
-SELECT 'write_off', reference, vouchers.day, -vouchers.cents, vouchers.id
-FROM vouchers JOIN journal ON entry_id = vouchers.id
-WHERE state = 'void' AND reference IS NOT NULL AND 'write_offs' IN (debit, credit)
-GROUP BY vouchers.id;
+SELECT 'write_off', reference, day, sum(iif(debit = 'members', cents, -cents)), entry_id
+FROM journal WHERE 'write_offs' IN (debit, credit) AND reference IS NOT NULL
+    AND NOT (text = 'reversal' AND entry_id IN (SELECT id FROM vouchers WHERE state = 'void'))
+GROUP BY entry_id, day ORDER BY min(id);
 
 INSERT INTO account_entries (type, reference, day, cents, voucher_id, reverses)
 SELECT type, reference, (SELECT max(day) FROM journal WHERE entry_id = voucher_id),

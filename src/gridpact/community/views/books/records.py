@@ -16,7 +16,8 @@ from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Vat
 from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.balances import read_settlements
+from gridpact.community.payments.balances import read_owners, read_settlements
+from gridpact.community.payments.other_items import list_balances
 from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.community.settings import get_status_on
 from gridpact.community.views.books.reverse_charge import derive_postings
@@ -129,9 +130,10 @@ def _read_vouchers(
 def read_records(office: Office) -> Records:
     """Read the snapshot. Its members may be newer than its other records."""
     issued, journal, entries, owners, reductions = _read_vouchers(office.folder)
-    people, owning = read_people(office.folder), set(owners.values())
+    people = read_people(office.folder)
     documents = {item.document.number: item for item in issued if not item.document.is_direct}
-    parties = {person.id: person.member.party for person in people if person.id in owning}
+    balances, latest_owners = list_balances(office), read_owners(office)
+    parties = {latest_owners[item.reference]: item.member for item in balances}
     parties |= {parse_issuer(d.number): d.seller for _, _, d in issued if d.organiser}
     parties |= {member: document.member for _, member, document in issued}
     parties |= {person.id: person.member.party for person in people if not person.is_forgotten}

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
-from gridpact.community.database.journal import REVERSAL, Account
+from gridpact.community.database.journal import RESULT_ACCOUNTS, REVERSAL, Account
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import separate_untaxed, sign_of
 from gridpact.community.views.books.reverse_charge import list_reverse_charges
@@ -18,15 +18,6 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Document, VatTotal
     from gridpact.community.views.books.records import Records
 
-RESULT_ACCOUNTS = (
-    Account.ENERGY_SALES,
-    Account.FEES,
-    Account.OTHER_INCOME,
-    Account.ENERGY_PURCHASES,
-    Account.OTHER_COSTS,
-    Account.BANK_CHARGES,
-    Account.WRITE_OFFS,
-)
 Side = Literal["sales", "purchases"]
 
 

@@ -24,7 +24,7 @@ from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
-from gridpact.community.payments.cash import write_off
+from gridpact.community.payments.write_offs import write_off
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.community.views.verification import verify_document

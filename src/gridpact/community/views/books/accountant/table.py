@@ -14,9 +14,8 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 import msgspec
 from msgspec import Meta
 
-from gridpact.community.database.journal import Account
+from gridpact.community.database.journal import RESULT_ACCOUNTS, Account
 from gridpact.community.views.books.accountant.bookings import VAT_ACCOUNTS, Kind
-from gridpact.community.views.books.result import RESULT_ACCOUNTS
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text
 from gridpact.core.text.translation import Message
