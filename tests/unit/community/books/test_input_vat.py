@@ -85,8 +85,9 @@ def check_year(books, year):
         compare_with_books(books.folder, "ekr", year, GERMAN_CODES | REVERSE_CHARGE_KEYS)
     owed = sum(row.side == "sales" for row in result.vat) + len(result.reverse_charge)
     cents = [row[-1].cents for row in tabulate_vat(result).rows]
-    assert sum(cents[:owed]) - sum(cents[owed:]) == result.vat_payable_cents
-    return -sum(row.cents for row in result.rows if row.account == "input_vat")
+    lost_cents = cents.pop() if any(row.account == "input_vat" for row in result.rows) else 0
+    assert sum(cents[:owed]) - sum(cents[owed:]) + lost_cents == result.vat_payable_cents
+    return lost_cents
 
 
 def find_credit_note(books):

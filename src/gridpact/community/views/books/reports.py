@@ -170,9 +170,9 @@ def tabulate_vat(result: YearResult) -> Table:
         for name, group in groups
         for row in group
     ]
-    # With this row, the VAT on sales and as the buyer, less the other rows, is the VAT payable.
+    # The purchases show all of their VAT, so the part that is not deducted is added back.
     rows += (
-        [Message("Non-deductible input VAT"), "", "", "", Cents(row.cents)]
+        [Message("Non-deductible input VAT"), "", "", "", Cents(-row.cents)]
         for row in result.rows
         if row.account is Account.INPUT_VAT
     )

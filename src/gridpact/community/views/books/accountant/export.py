@@ -93,7 +93,9 @@ def _add_opening_balances(office: Office, records: Records) -> Records:
     for money in list_money_accounts(office, records):
         duplicates |= {money.duplicate} - {""}
         if cents := money.opening_cents:
-            day, voucher = money.start, f"opening-{money.number[-4:] or money.account}"
+            # A statement may name its account with characters that DATEV rejects in a voucher.
+            name = re.sub(r"[^0-9A-Za-z]", "", money.number)[-4:] or money.account
+            day, voucher = money.start, f"opening-{name}"
             # A balance at the end of a year opens the next one, unless that year has entries.
             if (day.month, day.day) == (12, 31) and all(x.day > day for x in money.movements):
                 day += timedelta(days=1)

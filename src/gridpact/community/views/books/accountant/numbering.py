@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.journal import Account
 from gridpact.community.findings import build_stop
-from gridpact.community.views.books.accountant.table import TaxCase, describe_automatic
+from gridpact.community.views.books.accountant.table import BmdTable, TaxCase, describe_automatic
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 
@@ -92,4 +92,7 @@ def _check_row(row: Row, table: AccountTable) -> Iterator[tuple[str, Message]]:
             voucher=voucher,
             case=case,
         )
+        if isinstance(table, BmdTable) and "reverse_charge" in case:
+            in_form = Message("{voucher} needs a tax code. Enter it below.", voucher=voucher)
+            text = text.in_browser(in_form)
         yield f"vat.{case}", text
