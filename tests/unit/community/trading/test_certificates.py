@@ -335,6 +335,7 @@ def test_the_page_compares_the_month_with_the_one_before(noon, tmp_path):
     # Ben's 6 kWh of a sunny day are a quarter of one day, and an eighth of two.
     assert "25% 6.0 of 24.0 kWh Nov: 12%" in words_of(december)
     assert ">75% at 12:00</text>" in december.text
+    assert ('id="unmatched"' in december.text, 'id="own-use"' in december.text) == (True, False)
     assert "?month=2026-11" in december.text
     assert ("?month=2026-12" in november.text, 'id="previous"' in november.text) == (True, False)
 

@@ -15,6 +15,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, only
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.member_types import Person
+from gridpact.core.model import Side
 
 MEMBERS_ONLY = [only(Role.MEMBER)]
 Arguments = TypeVarTuple("Arguments")
@@ -44,6 +45,15 @@ def require_person(context: RequestContext) -> Person:
     if person is None or person.is_forgotten:
         raise NoMemberError
     return person
+
+
+def list_sides(person: Person | None) -> list[Side]:
+    """Return BID if a member has a meter for import, and OFFER for export; both if unknown."""
+    points = person.member.holdings if person else ()
+    takes, gives = any(point.takes for point in points), any(point.gives for point in points)
+    if takes == gives:
+        return [Side.BID, Side.OFFER]
+    return [Side.OFFER] if gives else [Side.BID]
 
 
 def find_last_day(person: Person) -> date:

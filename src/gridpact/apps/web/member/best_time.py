@@ -36,6 +36,8 @@ class PriceCurve:
     axis: TimeAxis
     hours: Sequence[ForecastHour]
     is_sale: bool = False
+    has_plant: bool = False
+    """Whether the member has fed in recently."""
 
     @property
     def prices(self) -> list[int]:
@@ -53,12 +55,17 @@ class PriceCurve:
     def headline(self) -> Message:
         """The first of the best windows."""
         if not self.windows:
-            return Message("Any time")
+            return Message("During your surplus") if self._favours_surplus else Message("Any time")
         return self.axis.announce(*self._get_span(self.windows[0]))
 
     @property
     def sequel(self) -> Message | None:
         """The second of the best windows, or the reason why there is none at all."""
+        if not self.windows and self._favours_surplus:
+            return Message(
+                "Power from your own plant is cheapest. Bought power is expected to cost about the "
+                "same for the next 24 hours."
+            )
         if not self.windows:
             return Message("Prices are expected to stay about the same for the next 24 hours.")
         if len(self.windows) == 1:
@@ -126,6 +133,11 @@ class PriceCurve:
         self._label_run(plot, worst, text, "tag halo")
         return plot
 
+    @property
+    def _favours_surplus(self) -> bool:
+        # The curve has only the price of bought power. Own power costs just the lost sale.
+        return self.has_plant and not self.is_sale
+
     def _get_span(self, run: range) -> tuple[int, int]:
         return self.hours[run[0]].start_s, self.hours[run[-1]].end_s
 
@@ -161,7 +173,6 @@ class BestTime(NamedTuple):
     curve: PriceCurve
     days: int
     """Number of days on which the forecast is based."""
-    has_plant: bool
 
 
 def find_best_time(context: RequestContext) -> BestTime | None:
@@ -170,5 +181,5 @@ def find_best_time(context: RequestContext) -> BestTime | None:
         return None
     since = context.today - timedelta(AGE_DAYS_MAX)
     sums = context.folder.history.sum_member(context.member, since, context.today)
-    curve = PriceCurve(TimeAxis(context.now, context.translator), expected.hours)
-    return BestTime(curve, expected.days, sums.export_wh > 0)
+    axis = TimeAxis(context.now, context.translator)
+    return BestTime(PriceCurve(axis, expected.hours, has_plant=sums.export_wh > 0), expected.days)

@@ -15,7 +15,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
+from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person, list_sides
 from gridpact.apps.web.member.agent import Agent, read_agent, submit_instructions
 from gridpact.apps.web.member.instruction_form import (
     CERTIFICATE_KEYS,
@@ -35,6 +35,7 @@ from gridpact.community.views.certificates import (
     write_statement,
 )
 from gridpact.core.errors import InputError
+from gridpact.core.model import Side
 from gridpact.core.text.formatting import NO_BREAK, get_price_unit
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.certificates.hourly_matching import Coverage
@@ -123,6 +124,7 @@ def _render_page(request: WebRequest, agent: Agent | None, rejected: Form | None
         status=422 if rejected else 200,
         certificates=account,
         consumes=person is None or bool(points),
+        produces=person is not None and Side.OFFER in list_sides(person),
         # A day that is overdue waits for readings, and nobody knows when they come.
         final_on=final_on if final_on and final_on >= context.today else None,
         earlier=max((name for name in account.months if name < account.month), default=""),

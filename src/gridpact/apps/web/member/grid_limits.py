@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from datetime import date, datetime
+from functools import partial
 from typing import NamedTuple
 
 from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
 
-from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
+from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person, list_sides
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.views.energy.types import Slot
@@ -24,6 +25,7 @@ from gridpact.ledger.rules.grid_limits import (
     grid_check_key,
     grid_rules_key,
     limits_key,
+    list_limits,
 )
 
 
@@ -86,6 +88,20 @@ def show_grid_limits(request: WebRequest, day: FromQuery[date | None] = None) ->
     )
 
 
+def list_coming_limits(context: RequestContext) -> list[LimitRow]:
+    """Return the member's limits that have not ended, without their metered energy."""
+    with context.folder.read_ledger() as view:
+        market = view.genesis.markets[0].market
+        limits = list_limits(view, market, context.member, int(context.now.timestamp()))
+    return [_build_row(context, limit, []) for limit in _select_metered(context, limits)]
+
+
+def _select_metered(context: RequestContext, limits: list[Limit]) -> list[Limit]:
+    # A limit for a direction without a meter would confuse.
+    sides = list_sides(find_person(context))
+    return [limit for limit in limits if limit.side in sides]
+
+
 def _list_days(context: RequestContext) -> tuple[GridRules, list[date]] | None:
     """Return the market's rules and the days on which the member has limits."""
     with context.folder.read_ledger() as view:
@@ -97,31 +113,24 @@ def _list_days(context: RequestContext) -> tuple[GridRules, list[date]] | None:
 
 
 def _read_day(context: RequestContext, day: date) -> LimitedDay:
-    member, zone = context.member, context.now.tzinfo
+    member = context.member
     with context.folder.read_ledger() as view:
         market = view.genesis.markets[0].market
         stored = view.get(limits_key(member, market, str(day)), MemberLimits)
         is_checked = view.get(grid_check_key(market, str(day)), GridCheck) is not None
         energy = view.get(energy_key(member, market, str(day)), DayEnergy)
-    limits = stored.limits if stored else []
-    if person := find_person(context):  # A limit for a direction without a meter would confuse.
-        sides = {Side.OFFER if point.gives else Side.BID for point in person.member.holdings}
-        sides |= {Side.BID for point in person.member.holdings if point.takes}
-        limits = [limit for limit in limits if limit.side in sides]
+    limits = _select_metered(context, stored.limits if stored else [])
     # Where the grid operator has allocated the shared energy, the limits have reduced nothing.
     is_stated = energy is not None and any(p.allocated_wh or p.sold_wh for p in energy.points)
     has_begun = bool(limits) and day <= context.today and not is_stated
     slots = context.folder.history.read_slots(member, day) if has_begun else []
-    rows = [
-        LimitRow(
-            limit,
-            datetime.fromtimestamp(limit.start_s, zone),
-            datetime.fromtimestamp(limit.end_s, zone),
-            _sum_beyond_wh(limit, slots),
-        )
-        for limit in limits
-    ]
-    return LimitedDay(day, is_checked, rows)
+    return LimitedDay(day, is_checked, [_build_row(context, limit, slots) for limit in limits])
+
+
+def _build_row(context: RequestContext, limit: Limit, slots: list[Slot]) -> LimitRow:
+    localize = partial(datetime.fromtimestamp, tz=context.now.tzinfo)
+    beyond_wh = _sum_beyond_wh(limit, slots)
+    return LimitRow(limit, localize(limit.start_s), localize(limit.end_s), beyond_wh)
 
 
 def _sum_beyond_wh(limit: Limit, slots: list[Slot]) -> int | None:

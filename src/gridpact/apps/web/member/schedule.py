@@ -6,8 +6,9 @@ from litestar import Response, get
 
 from gridpact.apps.web.data.forecast import forecast_prices
 from gridpact.apps.web.data.outlook import build_outlook
-from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
+from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person, list_sides
 from gridpact.apps.web.member.best_time import PriceCurve, find_best_time
+from gridpact.apps.web.member.grid_limits import list_coming_limits
 from gridpact.apps.web.member.schedule_charts import (
     COLOURS,
     LABELS,
@@ -17,8 +18,8 @@ from gridpact.apps.web.member.schedule_charts import (
 from gridpact.apps.web.member.time_axis import TimeAxis
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.member_types import Person
 from gridpact.community.views.batteries import find_current_report, has_scheduled_battery
+from gridpact.core.model import Side
 from gridpact.markets.microgrid.agents.battery_plan import read_battery_plan
 from gridpact.operations.agents.contract import has_schedule, list_schedule
 
@@ -43,21 +44,19 @@ def show_schedule(request: WebRequest) -> Response[str]:
             plan = read_battery_plan(view, member, axis.now_s, report) if has_battery else None
             devices = summarize_devices(list_schedule(view, member, axis.now_s), axis)
     hours = forecast_prices(folder, context.now, member)
-    sides = _list_sides(person)
+    best_time = find_best_time(context)
+    has_plant = best_time is not None and best_time.curve.has_plant
+    curves = [PriceCurve(axis, hours, side == Side.OFFER, has_plant) for side in list_sides(person)]
     outlook = build_outlook(folder, member, context.now, context.site.currency)
-    # A limit for a direction without a meter would confuse.
-    limits = outlook.limits and [
-        limit for limit in outlook.limits if (limit.direction == "export") in sides
-    ]
     return render(
         request,
         "member/schedule.html",
         axis=axis,
         hours=hours,
-        curves=[PriceCurve(axis, hours, is_sale) for is_sale in sides if hours],
-        best_time=find_best_time(context),
+        curves=curves if hours else [],
+        best_time=best_time,
         outlook=outlook,
-        limits=limits,
+        limits=None if outlook.limits is None else list_coming_limits(context),
         has_battery=has_battery,
         plan=plan,
         battery=summarize_battery(plan, axis) if plan else None,
@@ -65,10 +64,3 @@ def show_schedule(request: WebRequest) -> Response[str]:
         labels=LABELS,
         colours=COLOURS,
     )
-
-
-def _list_sides(person: Person | None) -> list[bool]:
-    """Return False if the member can buy, and True if it can sell; both if that is unknown."""
-    points = person.member.holdings if person else ()
-    takes, gives = any(point.takes for point in points), any(point.gives for point in points)
-    return [gives] if takes != gives else [False, True]

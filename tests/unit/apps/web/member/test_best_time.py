@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
@@ -62,6 +63,16 @@ def test_a_seller_gets_the_highest_prices():
 def test_flat_prices_have_no_best_time(cents, label):
     curve = build_curve(cents)
     assert (curve.windows, curve.advice, list_labels(curve)) == ([], None, [label])
+
+
+@pytest.mark.parametrize(
+    ("cents", "is_sale", "differs"),
+    [([32] * 24, False, True), ([8] * 24, True, False), (SUNNY_DAY, False, False)],
+)
+def test_a_plant_decides_the_best_time_only_at_flat_buying_prices(cents, is_sale, differs):
+    curve = build_curve(cents, is_sale=is_sale)
+    with_plant, render = replace(curve, has_plant=True), curve.axis.translator.render
+    assert (render(with_plant.headline) != render(curve.headline)) == differs
 
 
 def test_negative_prices_hang_below_zero_inside_the_chart():

@@ -8,6 +8,7 @@ import tomllib
 from datetime import datetime, timedelta
 from functools import partial
 
+import lxml.html
 import pytest
 from tests.support import community_folder, weak_feeder
 from tests.support.contract_days import DAY, found_market, instruct
@@ -215,14 +216,25 @@ def test_a_device_speaks_only_for_its_owner_and_signs_its_value(own, morning):
     assert read_battery_report(own, "m1").charge_permille == 100
 
 
+def read_shown_limits_kw(client):
+    card = lxml.html.fromstring(client.get("/me/schedule").text).get_element_by_id("grid-limits")
+    return [float(text) for text in card.xpath(".//td[last()]/text()")]
+
+
 def test_the_api_and_the_page_give_the_grid_limits(tmp_path):
     folder = weak_feeder.found_on_feeder(tmp_path)
     run("community", "advance", folder, f"{weak_feeder.FIRST - timedelta(days=1)}T13:00")
     limits = list_limits(Office.open(folder).view, MARKET, "m8")
     with browse(folder, "m8") as client:
         home = client.get("/api/household", headers=create_token(client)).json()
-        assert 'id="grid-limits"' in client.get("/me/schedule").text
+        shown = read_shown_limits_kw(client)
+        switch_member(client, "m1")
+        consumers_shown = read_shown_limits_kw(client)
     assert limits
+    assert shown == pytest.approx([limit.limit_w / 1000 for limit in limits], abs=0.006)
+    # The ledger limits the export of m1 too, although it has no meter for that.
+    assert list_limits(Office.open(folder).view, MARKET, "m1")
+    assert consumers_shown == []
     assert [
         (datetime.fromisoformat(item["start"]).timestamp(), item["direction"], item["power_kw"])
         for item in home["limits"]
