@@ -176,6 +176,18 @@ def test_one_entry_pays_several_invoices_only_if_they_add_up(office, june, tmp_p
     assert list_open(june) == [0, -160, 0]
 
 
+def test_a_transfer_is_booked_on_a_members_account_and_settles_its_invoice(office, june, tmp_path):
+    import_rows(office, tmp_path, ("Advance", "+5,00"))
+    page = office.get(f"{PATH}/entries/E1?q=kern")
+    *_, account = re.findall(r'type="checkbox" name="target" value="(\w+)"', page.text)
+    press(office, page, "Match with the selection", target=[account])
+    assert list_open(june) == [-404, 96, -160, 0]
+    for path in (PATH, f"{PATH}/entries/E1", "/office", "/office/members/m3", "/office/reports"):
+        assert office.get(path).status_code == 200
+    press(office, office.get(f"{PATH}/items/{account}"), "Pay out anyway")
+    assert "€5.64" in words_of(office.get(f"{PATH}/files"))
+
+
 def test_cash_and_write_offs_settle_an_invoice_without_the_bank(office, june):
     def read_balance_nano():
         return Office.open(june).value(account_key("m3"), LedgerAccount).available_nano
@@ -190,6 +202,9 @@ def test_cash_and_write_offs_settle_an_invoice_without_the_bank(office, june):
     assert OUTDATED in words_of(
         press(office, page, "Record cash payment", amount="0,40", day=TODAY, request_id="new")
     )
+    reloaded = open_item(office, june, "2026-0003")
+    again = press(office, reloaded, "Record cash payment", amount="0,40", day=TODAY)
+    assert again.status_code == 422
     assert OUTDATED in words_of(press(office, page, "Write off"))
     assert (sum_account(june, Account.CASH), sum_account(june, Account.BANK)) == (40, 0)
     assert read_balance_nano() == owed_nano + 400_000_000

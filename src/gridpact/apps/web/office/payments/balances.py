@@ -27,7 +27,7 @@ from gridpact.community.actions.payments import (
 )
 from gridpact.community.payments.balances import describe_late_payment
 from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 _FILTERS: dict[str, tuple[Message, Callable[[OpenAmount], bool]]] = {
@@ -72,6 +72,7 @@ def record_cash(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     context, form = get_context(request), get_form(request)
     cents, day = read_cents(form, "amount"), read_past_day(form, "day", context.today)
     action = RecordCashPayment(reference, cents, day, form.read_text("text"))
+    _reject_repetition(request, form, action)
     if form.is_valid:
         try:
             outcome = perform(request, action, form.values.get("preview") or "none")
@@ -102,6 +103,22 @@ def confirm_refund(request: WebRequest, reference: FromPath[str]) -> Response[An
         member=item.member.name,
     )
     return redirect(request, PATH, message)
+
+
+def _reject_repetition(request: WebRequest, form: Form, cash: RecordCashPayment) -> None:
+    """Reject a payment that is booked, since Back loads a new form with the typed values."""
+    finances = get_finances(request)
+    item = finances.books.matcher.items.get(cash.invoice)
+    if item is None or form.values.get("preview") != compute_item_digest(item):
+        return  # The form is from before the booking, which the action itself notices.
+    for entry in finances.entries.values():
+        row, is_own = entry.row, entry.is_cash and cash.invoice in dict(entry.payment.parts)
+        if is_own and (row.day, abs(row.cents), row.text) == (cash.day, cash.cents, cash.text):
+            text = Message(
+                "This entry has the same day, amount and text. "
+                "To record a second one, give it another text."
+            )
+            form.add_problems(InputError([Problem(entry.label, text)]))
 
 
 def _list_texts(amount: OpenAmount) -> tuple[str, ...]:
