@@ -10,5 +10,5 @@ The folders form layers. Each imports only from those that are listed before it:
   `payments`, `contracts`, `governance`, `eda`.
 - The differences between the kinds of community: `modes`.
 - Queries and changes: `views`, `actions`. The front ends may read from every layer, but change the
-  records through `actions`.
+  records through actions.
 """

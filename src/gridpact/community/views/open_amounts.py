@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
 
-from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments.holds import PAYOUT_HELD
 from gridpact.community.views.reminders import LEVEL_MAX
 
@@ -40,9 +39,8 @@ class OpenAmount(NamedTuple):
 
     @property
     def is_remainder(self) -> bool:
-        """Whether the amount is so small that a write-off is the usual step."""
-        due = self.due
-        return not (due.sent or due.waits_for) and abs(due.cents) <= REMAINDER_MAX_CENTS
+        """Whether the amount is a remainder that no replacement will change."""
+        return self.due.is_remainder and not self.due.waits_for
 
 
 def sum_by_reference(dues: Iterable[Due]) -> list[int]:
