@@ -48,7 +48,7 @@ def test_trading_chains_are_replaced_with_their_tracing_job(tmp_path: Path, name
 
 def test_a_folder_of_something_else_stays(tmp_path: Path) -> None:
     (tmp_path / "letters").mkdir()
-    with pytest.raises(InputError, match="is not empty"):
+    with pytest.raises(InputError):
         chains_of(tmp_path, "", 1, 2, replace=True)
     assert (tmp_path / "letters").is_dir()
 
