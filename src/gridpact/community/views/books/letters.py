@@ -110,8 +110,9 @@ def compose_producer_statement(
     payments: list[list[Cell]] = [
         [Message("Owed to you at the start of the year"), Cents(statement.opening_cents)],
         [credit_notes, amounts[-1]],
-        *([labels.KINDS[kind], Cents(-cents)] for kind, cents in statement.settlements.items()),
     ]
+    for kind, cents in statement.settlements.items():
+        payments.append([labels.KINDS[kind], Cents(-cents)])
     end = min(today, date(statement.year, 12, 31))
     closing = (Message("Owed to you on {day}", day=end), Cents(statement.closing_cents))
     parts: list[Table | Message] = [

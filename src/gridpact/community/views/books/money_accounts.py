@@ -138,7 +138,8 @@ def list_bank_accounts(office: Office) -> list[MoneyAccount]:
     """Return the community's own bank account, and each other one that had a statement."""
     own = compact(office.settings.sender.iban)
     # Entries from before the IBAN was set, or from an early version, name no account.
-    movements, statements = defaultdict(list), defaultdict(list)
+    movements: dict[str, list[Movement]] = defaultdict(list)
+    statements = defaultdict(list)
     for number, items in _read_movements(office.folder).items():
         movements[number or own] += items
     for statement in _read_statements(office.folder):

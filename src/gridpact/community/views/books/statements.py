@@ -84,11 +84,12 @@ class ProducerStatement:
     @property
     def settlements(self) -> dict[LineKind, int]:
         """The cents that have settled the credit notes, by kind. Payouts are always listed."""
-        cashless: dict[LineKind, int] = {
+        amounts: dict[LineKind, int] = {
+            "payout": self.paid_cents,
             "set_off": self.set_off_cents,
             "write_off": self.written_off_cents,
         }
-        return {"payout": self.paid_cents} | {kind: n for kind, n in cashless.items() if n}
+        return {kind: cents for kind, cents in amounts.items() if cents or kind == "payout"}
 
 
 def compute_account_statements(records: Records, year: int) -> dict[str, AccountStatement]:
