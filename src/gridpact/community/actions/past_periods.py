@@ -34,6 +34,9 @@ from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import describe_waiting_days
 from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.views.books.cash_report import compute_cash_report
+from gridpact.community.views.books.cash_tables import describe_comparison
+from gridpact.community.views.books.records import read_records
 from gridpact.community.views.corrections import compare_ended_prices, iterate_adjustments
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -228,6 +231,16 @@ class LockYear(Action[None, None]):
                 count=len(unmatched),
             )
             findings.append(Finding("unmatched_entries", Level.CONFIRM, text))
+        if self.is_locked:
+            findings += [
+                Finding(
+                    "balance_differs",
+                    Level.WARNING,
+                    describe_comparison(check, self.year, office.settings.currency),
+                )
+                for check in compute_cash_report(office, read_records(office), self.year).accounts
+                if check.difference_cents
+            ]
         return Plan(None, findings, needs_key=False)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:

@@ -62,20 +62,20 @@ def test_opening_balances_go_against_the_carry_forward_account(german, is_old_ta
     assert "opening_balances_exported" in list_codes(german.folder, "bmd", "2024-01")
 
 
-@pytest.mark.parametrize("was_entered_by_hand", [False, True])
-def test_the_bank_opens_with_the_balance_of_its_first_statement(empty, was_entered_by_hand):
+def test_the_bank_opens_with_the_balance_of_its_first_statement(empty):
     empty.run("init", "--name", "Sonnfeld", "--unsealed")
     path = empty.folder.parent / "statement.csv"
     rows = "02.12.2024;Spende;5,00;505,00", "03.12.2024;Post;-20,00;485,00"
     path.write_text("\n".join(["Buchungsdatum;Text;Betrag;Saldo", *rows]), "utf-8")
     empty.run("pay", path)
-    if was_entered_by_hand:
-        empty.run("entry add", "Start", "--income", 500, "--neutral", "--date", "2024-12-01")
     for program, bank, carry_forward in (("datev", "1200", "9000"), ("bmd", "2800", "9800")):
         balances = export(empty, program).balances
         assert (balances[bank], balances[carry_forward]) == (48500, -50000)
         assert len(balances) == 3  # The third is the suspense account.
         assert export(empty, program, 2025).rows == []
+    assert "opening_balance_repeated" not in list_codes(empty.folder, "bmd", "2024")
+    empty.run("entry add", "Start", "--income", 500, "--neutral", "--date", "2024-12-01")
+    assert "opening_balance_repeated" in list_codes(empty.folder, "bmd", "2024")
 
 
 def test_the_form_stores_the_numbers_and_keeps_the_rest_of_the_table(german):

@@ -6,12 +6,14 @@ The community of `conftest.py` has statements without balances: -2.78 on 16 Dece
 
 import csv
 import io
+from datetime import date
 
 import pytest
 from tests.support.community_folder import join, with_sender
 from tests.unit.community.books.conftest import MEMBERS
 from tests.unit.community.books.test_year import read_pdf
 
+from gridpact.community.actions.past_periods import LockYear
 from gridpact.community.office import Office
 
 SAVINGS = "AT611904300234573202"
@@ -207,14 +209,15 @@ def test_a_cash_count_shows_a_loss(new):
     assert read_accounts(new, 2024) == [(1000, 6000, -1500)]
 
 
-def test_an_opening_balance_that_was_entered_by_hand_counts_once(new):
+def test_an_opening_balance_that_was_entered_by_hand_is_named_until_it_is_undone(new):
     new.run("entry add", "Übertrag", "--income", "500", "--neutral", "--date", "2024-01-01")
     import_camt(new, 50000, "2024-12-01", "2024-12-31", ("2024-12-15", -42727))
-    assert read_accounts(new, 2024) == [(50000, 7273, 0)]
-    assert read_cash(new, 2024)["duplicate"] == "C1"
-    assert not any(line.startswith("Cash ") for line in new.run("books", 2024).splitlines())
+    assert read_accounts(new, 2024) == [(50000, 7273, 0), (0, 50000, None)]
+    assert read_cash(new, 2024)["possible_duplicate"] == "C1"
+    new.run("entry reverse", "C1")
+    assert read_cash(new, 2024)["possible_duplicate"] == ""
     import_camt(new, 30000, "2024-11-01", "2024-11-30", ("2024-11-15", 20000))
-    assert read_accounts(new, 2024) == [(30000, 7273, 0)]
+    assert read_accounts(new, 2024) == [(30000, 7273, 0), (0, 0, None)]
     assert read_accounts(new, 2025) == [(7273, 7273, None)]
 
 
@@ -223,6 +226,16 @@ def test_a_withdrawal_of_the_whole_opening_balance_is_cash(new):
     new.run("entry categorize", "E1", "Transfer", "--neutral")
     new.run("entry add", "Transfer", "--income", "500", "--neutral", "--date", "2024-12-15")
     assert read_accounts(new, 2024) == [(50000, 0, 0), (0, 50000, None)]
+    assert read_cash(new, 2024)["possible_duplicate"] == ""
+
+
+@pytest.mark.parametrize(("balance", "codes"), [("72.73", []), ("80", ["balance_differs"])])
+def test_locking_warns_of_a_year_that_differs_from_the_bank(new, balance, codes):
+    import_camt(new, 50000, "2024-12-01", "2024-12-20", ("2024-12-15", -42727))
+    new.run("entry categorize", "E1", "Insurance")
+    enter(new, "2024-12-31", f"Bank account;{balance}")
+    plan = LockYear(2024).plan(Office.open(new.folder), date(2025, 2, 1))
+    assert [finding.code for finding in plan.findings] == codes
 
 
 def test_the_journal_names_documents_and_has_no_english_key(community, tmp_path):

@@ -9,7 +9,11 @@ from typing import TYPE_CHECKING, Literal, get_args
 
 from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
-from gridpact.community.views.books.money_accounts import MoneyAccount, list_money_accounts
+from gridpact.community.views.books.money_accounts import (
+    MoneyAccount,
+    find_possible_duplicate,
+    list_money_accounts,
+)
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office
@@ -89,8 +93,8 @@ class CashReport:
     expenses_cents: int
     closing_cents: int
     accounts: list[AccountCheck]
-    duplicate: str
-    """The voucher of a cash entry that repeats the bank's opening balance, and is left out."""
+    possible_duplicate: str
+    """The voucher of a cash entry that may repeat the bank's opening balance."""
 
     @property
     def banks(self) -> list[AccountCheck]:
@@ -101,7 +105,6 @@ class CashReport:
 def compute_cash_report(office: Office, records: Records, year: int) -> CashReport:
     """Sum a year's payments by purpose, and compare each account with its real balance."""
     accounts, end = list_money_accounts(office, records), date(year, 12, 31)
-    duplicate = accounts[-1].duplicate
     checks = []
     for account in (item for item in accounts if item.start <= end):
         check = _check_account(account, year)
@@ -109,7 +112,8 @@ def compute_cash_report(office: Office, records: Records, year: int) -> CashRepo
         # An account that was closed in an earlier year needs no more statements.
         if is_used or check.closing_cents or check.difference_cents:
             checks.append(check)
-    income, expenses = _sum_payments(records, year, duplicate)
+    income, expenses = _sum_payments(records, year)
+    duplicate = find_possible_duplicate(records, accounts[:-1])
     is_in_year = duplicate and records.entries[duplicate].day.year == year
     return CashReport(
         year=year,
@@ -120,7 +124,7 @@ def compute_cash_report(office: Office, records: Records, year: int) -> CashRepo
         expenses_cents=sum(row.cents for row in expenses),
         closing_cents=sum(item.closing_cents for item in checks),
         accounts=checks,
-        duplicate=duplicate if is_in_year else "",
+        possible_duplicate=duplicate if is_in_year else "",
     )
 
 
@@ -152,15 +156,13 @@ def _check_account(account: MoneyAccount, year: int) -> AccountCheck:
     )
 
 
-def _sum_payments(
-    records: Records, year: int, duplicate: str
-) -> tuple[list[CashRow], list[CashRow]]:
+def _sum_payments(records: Records, year: int) -> tuple[list[CashRow], list[CashRow]]:
     """Return the income and the expenses. Set-offs move no money, and so are in neither."""
     # Netted by voucher first, so that a booking and its reversal count on neither side.
     paid: Counter[tuple[str, Account, str]] = Counter()
     neutral: Counter[str] = Counter()
     for row in records.journal:
-        if row.day.year != year or (duplicate and row.voucher == duplicate):
+        if row.day.year != year:
             continue
         neutral[row.voucher] += row.change_of(Account.NEUTRAL)
         if cents := sum(map(row.change_of, _MONEY)):

@@ -43,14 +43,18 @@ def describe_cash_report(report: CashReport, currency: str) -> list[Table | Mess
         comparison = describe_comparison(check, report.year, currency)
         notes = [*_describe_opening(check, report.year, currency), comparison]
         parts.append(join_messages(": ", _name_account(check, report), join_messages(" ", *notes)))
-    if report.duplicate:
-        text = Message(
-            "The neutral cash entry {voucher} repeats the bank's opening balance, so it does not "
-            "count as cash.",
-            voucher=report.duplicate,
-        )
-        parts.append(text)
+    if report.possible_duplicate:
+        parts.append(describe_duplicate(report.possible_duplicate))
     return parts
+
+
+def describe_duplicate(voucher: str) -> Message:
+    """Warn of a cash entry by which the bank's opening balance may have been entered by hand."""
+    return Message(
+        "The cash entry {voucher} has the amount of the bank's opening balance. If it stands for "
+        "that balance, undo it, since the books have that balance already.",
+        voucher=voucher,
+    )
 
 
 def describe_comparison(check: AccountCheck, year: int, currency: str) -> Message:

@@ -63,8 +63,6 @@ class MoneyAccount:
     """The balance before the first movement; 0 if it is not known."""
     known_since: date | None = None
     """The day of the real balance from which the opening balance follows."""
-    duplicate: str = ""
-    """The voucher of a cash entry that repeats the bank's opening balance, and is left out."""
 
     @property
     def is_known(self) -> bool:
@@ -110,12 +108,10 @@ class MoneyAccount:
 
 def list_money_accounts(office: Office, records: Records) -> list[MoneyAccount]:
     """Return the bank accounts, the community's own first, and then the cash."""
-    banks = list_bank_accounts(office)
-    duplicate = _find_duplicate(records, banks)
     movements = [
         Movement(row.day, row.change_of(Account.CASH), is_stated=False)
         for row in records.journal
-        if Account.CASH in (row.debit, row.credit) and not (duplicate and row.voucher == duplicate)
+        if Account.CASH in (row.debit, row.credit)
     ]
     entered = _list_entered(office, {Account.CASH})
     first_day = min((item.day for item in movements), default=date.max)
@@ -125,13 +121,10 @@ def list_money_accounts(office: Office, records: Records) -> list[MoneyAccount]:
         known_since = start
     else:
         start, cents, known_since = first_day, 0, date.min
-    cash = Account.CASH
-    return [
-        *banks,
-        MoneyAccount(
-            cash, cash.value, movements, entered, (), start, cents, known_since, duplicate
-        ),
-    ]
+    cash = MoneyAccount(
+        Account.CASH, Account.CASH.value, movements, entered, (), start, cents, known_since
+    )
+    return [*list_bank_accounts(office), cash]
 
 
 def list_bank_accounts(office: Office) -> list[MoneyAccount]:
@@ -180,11 +173,11 @@ def _open_bank_account(
     )
 
 
-def _find_duplicate(records: Records, banks: Iterable[MoneyAccount]) -> str:
-    """Return the voucher of the cash entry by which a treasurer entered the bank's balance.
+def find_possible_duplicate(records: Records, banks: Iterable[MoneyAccount]) -> str:
+    """Return the voucher of a cash entry that may stand for the bank's opening balance.
 
     Before version 0.4, `entry add "Opening balance" --income 500 --neutral` was the only way to
-    get that money into the books. It is recognised by its amount, which the bank has stated.
+    get that money into the books. Only its amount suggests this, so a person must decide.
     """
     if not any(voucher.startswith("C") for voucher in records.entries):
         return ""

@@ -195,14 +195,9 @@ def _tabulate_balances(result: YearResult, cash: CashReport) -> Table:
     }
     carried = [0, 0, 0]
     for account in (Account.BANK, Account.CASH):
-        checks = [item for item in cash.accounts if item.account is account]
-        posted_cents, debit_cents, credit_cents = amounts[account]
-        opening_cents = sum(item.opening_cents for item in checks)
-        # This differs from the debits only by a cash entry that repeats the bank's opening balance.
-        received_cents = sum(item.closing_cents for item in checks) - opening_cents + credit_cents
-        carried[0] += posted_cents - opening_cents
-        carried[1] += debit_cents - received_cents
-        amounts[account] = [opening_cents, received_cents, credit_cents]
+        opening_cents = sum(item.opening_cents for item in cash.accounts if item.account is account)
+        carried[0] += amounts[account][0] - opening_cents
+        amounts[account][0] = opening_cents
     named = [(labels.ACCOUNTS[account], values) for account, values in amounts.items()]
     rows: list[list[Cell]] = [
         [name, *map(Cents, (opening, debit, credit, opening + debit - credit))]

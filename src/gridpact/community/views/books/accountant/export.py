@@ -23,7 +23,12 @@ from gridpact.community.views.books.accountant.table import (
     parse_table,
     read_table_text,
 )
-from gridpact.community.views.books.money_accounts import list_money_accounts
+from gridpact.community.views.books.cash_tables import describe_duplicate
+from gridpact.community.views.books.money_accounts import (
+    find_possible_duplicate,
+    list_bank_accounts,
+    list_money_accounts,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -63,6 +68,11 @@ def export_bookings(office: Office, records: Records, program: str, period: str)
         bookings = [item._replace(text=f"{mark}: {item.text}") for item in bookings]
     rows = number_bookings(bookings, table, f"{FOLDER}/{program}.toml")
     findings = list(_check_books(records, bookings, *days))
+    duplicate = find_possible_duplicate(records, list_bank_accounts(office))
+    if duplicate and any(item.voucher == duplicate for item in bookings):
+        findings.append(
+            Finding("opening_balance_repeated", Level.WARNING, describe_duplicate(duplicate))
+        )
     if not locate_table(office.folder, program).exists():
         text = Message(
             "The file uses the included account numbers. Have the accountant check the table of "
@@ -89,9 +99,8 @@ def export_bookings(office: Office, records: Records, program: str, period: str)
 
 def _add_opening_balances(office: Office, records: Records) -> Records:
     """Return the records with rows for the balances with which the bank and the cash began."""
-    rows, duplicates = [], set()
+    rows = []
     for money in list_money_accounts(office, records):
-        duplicates |= {money.duplicate} - {""}
         if cents := money.opening_cents:
             # A statement may name its account with characters that DATEV rejects in a voucher.
             name = re.sub(r"[^0-9A-Za-z]", "", money.number)[-4:] or money.account
@@ -101,8 +110,7 @@ def _add_opening_balances(office: Office, records: Records) -> Records:
                 day += timedelta(days=1)
             accounts = money.account, Account.NEUTRAL
             rows.append(JournalRow(0, day, *accounts, cents, voucher, "", "", OPENING_BALANCE))
-    rows += (row for row in records.journal if row.voucher not in duplicates)
-    return replace(records, journal=rows)
+    return replace(records, journal=[*rows, *records.journal])
 
 
 def _parse_period(period: str) -> tuple[date, date]:
