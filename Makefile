@@ -23,7 +23,7 @@ SEEDS ?= 0:200
 SEED ?= 1
 COUNT ?= 100
 SHIPPED := .venv/shipped
-.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface findings pictures translations cometbft ethereum constraints release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -85,6 +85,8 @@ golden: .venv/.test       ## rewrite the golden files; read the diff before comm
 	$(BIN)/python -m pytest tests/golden --update-golden $(ARGS)
 interface: .venv/.test    ## rewrite the tables of docs/reference/public-interface.md
 	$(BIN)/python -m tests.released.interface_page
+findings:                 ## rewrite docs/reference/findings.md from the source
+	$(PYTHON) tools/write_findings.py
 pictures: .venv/.test     ## redraw docs/pictures from the code and the running product; needs chromium
 	$(BIN)/python tools/draw_diagrams.py
 	$(BIN)/python tools/take_screenshots.py

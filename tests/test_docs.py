@@ -6,7 +6,6 @@ import ast
 import asyncio
 import re
 import runpy
-from collections.abc import Iterator
 from datetime import date
 from pathlib import Path
 from textwrap import dedent
@@ -41,10 +40,9 @@ def lines_of(code: str) -> str:
     return "\n".join(line.strip() for line in code.splitlines())
 
 
-def test_every_page_is_in_the_index_once() -> None:
-    """In a list of `docs/index.md`: these lists are the navigation of `gridpact manual --site`."""
-    index = (ROOT / "docs" / "index.md").read_text(encoding="utf-8").splitlines()
-    lists = "".join(line for line in index if line.startswith("- "))
+def test_every_page_is_in_the_index_or_the_contents_once() -> None:
+    texts = ((ROOT / "docs" / name).read_text("utf-8") for name in ("index.md", "contents.md"))
+    lists = "".join(re.findall(r"(?m)^(?:-|\d\.) .*", "".join(texts)))
     paths = (path.relative_to(ROOT / "docs") for path in (ROOT / "docs").rglob("*.md"))
     pages = [path for path in paths if path.parts[0] not in {"adr", "index.md"}]
     listed = re.findall(r"\]\(((?!adr/)[\w/-]+\.md)\)", lists)
@@ -101,26 +99,29 @@ def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
         assert printed[-2:] == ["2026-0001 Ada Moser 2880", "2026-0002 Sun GmbH -2400"]
 
 
-def list_finding_codes(source: str) -> Iterator[str]:
-    """Yield the codes that a module gives as literals or constants; computed ones are missed."""
-    positions = {"Finding": 0, "list_findings": 0, "build_stop": 0, "_build_stop": 1, "Problem": 2}
-    constants = dict(re.findall(r'(?m)^(\w+) = "(\w+)"$', source))
-    for call_node in ast.walk(ast.parse(source)):
-        match call_node:
-            case ast.Call(ast.Name(function), arguments) if function in positions:
-                match arguments[positions[function] :]:
-                    case [ast.Constant(str(code)), *_] if code:
-                        yield code
-                    case [ast.Name(name), *_] if name in constants:
-                        yield constants[name]
+def test_the_page_of_findings_is_up_to_date():
+    page = (ROOT / "docs/reference/findings.md").read_text("utf-8")
+    format_page = runpy.run_path(str(ROOT / "tools" / "write_findings.py"))["format_page"]
+    assert page == format_page(), "Run `make findings`."
 
 
-def test_every_finding_code_is_documented() -> None:
-    modules = (ROOT / "src/gridpact/community").rglob("*.py")
-    codes = {code for path in modules for code in list_finding_codes(path.read_text("utf-8"))}
-    page = (ROOT / "docs/reference/python-community.md").read_text("utf-8")
-    assert {"files_wait", "negative_balance", "period_billed", "copy_locked", "key_busy"} <= codes
-    assert sorted(code for code in codes if f"`{code}`" not in page) == []
+@pytest.mark.parametrize(
+    ("code", "levels"),
+    [
+        ("files_wait", "warning"),  # a literal
+        ("negative_balance", "warning, note"),  # a constant, with a conditional level
+        ("period_billed", "stop"),
+        ("copy_locked", "stop"),  # through a function of its module
+        ("key_busy", "stop"),
+        ("payout_held", "warning"),  # a problem that is not raised
+        ("no_quorum", "stop"),  # assigned together with its message
+        ("weak_plant", "warning"),  # a key of a dictionary, with a level of its own
+        ("night_feed_in", "confirm"),
+        ("office_replaced", "stop"),  # composed from a state
+    ],
+)
+def test_each_way_to_create_a_finding_reaches_the_page(code, levels):
+    assert f"| `{code}` | {levels} |" in (ROOT / "docs/reference/findings.md").read_text("utf-8")
 
 
 def test_sending_a_transaction(

@@ -140,6 +140,7 @@ def steps(page: str, section: str) -> Iterator[tuple[str, str, str]]:
 
     A bold label is clicked, or filled with the code span after it. Quoted text must be visible.
     """
-    text = (DOCS / page).read_text(encoding="utf-8").partition(f"\n## {section}\n")[2]
+    text = re.sub(r"(?m)^## \d+\. ", "## ", (DOCS / page).read_text(encoding="utf-8"))
+    text = text.partition(f"\n## {section}\n")[2]
     text = " ".join(text.partition("\n## ")[0].split())
     yield from re.findall(r'\*\*(.+?)\*\*(?: `([^`]+)`)?|"([^"]+)"', text)

@@ -1,5 +1,6 @@
 """Reading the manual from the command line, and writing it for a browser."""
 
+import re
 import sys
 from pathlib import Path
 
@@ -19,7 +20,7 @@ def test_every_page_is_listed_and_can_be_read():
     assert {"scenario", "meter-files", "results"} <= set(names)
     for name in names:
         page = CliRunner().invoke(app, ["manual", f"docs/{name}.md"])
-        assert page.stdout.startswith("# ")
+        assert re.match(r"(<!-- generated .*\n)?# ", page.stdout)
 
 
 def test_an_unknown_page_names_the_others():
