@@ -4,12 +4,13 @@ The earlier commit builds two communities once: one with a month of readings and
 which all complete months are invoiced. Their last day of November is missing. Each version serves a
 fresh copy, and the script then acts as a member and as the treasurer would in a browser.
 
-Usage: python tools/compare_office.py [--commit bed4719a] [--members 1000] [--keep FOLDER]
+Usage: python tools/compare_office.py [--commit bed4719a] [--members 1000] [--keep FOLDER] [--pages]
 """
 
 from __future__ import annotations
 
 import argparse
+import compileall
 import json
 import os
 import random
@@ -22,6 +23,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import date, timedelta
+from functools import partial
 from pathlib import Path
 from statistics import median
 
@@ -33,14 +35,17 @@ from gridpact.node.runtime.ports import free_ports
 ROOT = Path(__file__).resolve().parent.parent
 LAST_DAY = date(2026, 11, 30)
 DAYS = {"month": 29, "year": 364}
-REPEATS = 3
+REPEATS, VIEWS = 3, 20
 
 # These two programs run on the earlier commit, so they use its module paths.
 BUILD = """
 import sys
 from datetime import date
 from pathlib import Path
-from gridpact.apps.web.bench_community import write_community
+try:
+    from gridpact.lab.benches.large_community import write_community
+except ImportError:  # version 0.2
+    from gridpact.apps.web.bench_community import write_community
 folder, days, members, today = sys.argv[1:]
 write_community(Path(folder), int(days), int(members), date.fromisoformat(today))
 """
@@ -162,7 +167,9 @@ def write_day(members: int, seed: int) -> bytes:
     return "\n".join(lines).encode()
 
 
-def measure(source: Path, old_source: Path, built: Path, members: int, *, full: bool) -> Figures:
+def measure(
+    source: Path, old_source: Path, built: Path, members: int, *, full: bool, only_pages: bool
+) -> Figures:
     """Serve a copy of a community, and return the seconds that each task takes."""
     with tempfile.TemporaryDirectory() as temporary:
         folder = shutil.copytree(built, Path(temporary, "community"))
@@ -196,14 +203,25 @@ def measure(source: Path, old_source: Path, built: Path, members: int, *, full: 
                 path = f"/office/closing/{LAST_DAY:%Y-%m}"
                 office.submit(office.open(f"{path}/preview"), path)
 
-            figures["first member page"] = time_task(lambda: member.open("/me"))
-            wait_until_idle(pid)
-            views = [time_task(lambda: member.open("/me")) for _ in range(20)]
-            figures["repeated member page"] = median(views)
-            office.open("/office")
+            def time_views(browser: Browser, path: str) -> float:
+                wait_until_idle(pid)
+                return median(time_task(lambda: browser.open(path)) for _ in range(VIEWS))
+
+            pages = {
+                "member page": (member, "/me"),
+                "overview": (office, "/office"),
+                "office's member page": (office, f"/office/members/{member_id}"),
+            }
+            for name, (browser, path) in pages.items():
+                figures[f"first {name}"] = time_task(partial(browser.open, path))
+                figures[f"repeated {name}"] = time_views(browser, path)
             if full:
                 streets = (f"New Street {number}" for number in range(REPEATS))
                 figures["address and overview"] = median(map(time_address_change, streets))
+                # The first write has migrated the folder, which may change the speed of reading.
+                figures |= {f"{name} after a write": time_views(*pages[name]) for name in pages}
+            if only_pages:
+                return figures
             # The second file corrects every reading of the first, which is the same work.
             for seed, name in enumerate(("first import of a day", "next import of a day")):
                 wait_until_idle(pid)
@@ -223,29 +241,36 @@ def main() -> None:
     parser.add_argument("--commit", default="bed4719a")
     parser.add_argument("--members", type=int, default=1000)
     parser.add_argument("--keep", type=Path, help="folder that keeps the communities for next time")
+    parser.add_argument("--pages", action="store_true", help="skip the imports and the closing")
     options = parser.parse_args()
+    sizes = ["year"] if options.pages else list(DAYS)
     with tempfile.TemporaryDirectory() as temporary:
         archive = Path(temporary, "earlier.tar")
         git = ["git", "-C", ROOT, "archive", "--output", archive, options.commit, "src"]
         subprocess.run(git, check=True)
         shutil.unpack_archive(archive, temporary)
         old, results = Path(temporary, "src"), {}
-        for size, days in DAYS.items():
-            built = (options.keep or Path(temporary)) / size / "community"
+        # Otherwise only the earlier commit would compile its modules while it is timed.
+        for source in (old, ROOT / "src"):
+            compileall.compile_dir(source, quiet=1)
+        for size in sizes:
+            built = (options.keep or Path(temporary)) / options.commit / size / "community"
             if not built.exists():
                 built.parent.mkdir(parents=True, exist_ok=True)
-                run_python(old, "-c", BUILD, built, days, options.members, LAST_DAY)
+                run_python(old, "-c", BUILD, built, DAYS[size], options.members, LAST_DAY)
             for version, source in (("old", old), ("new", ROOT / "src")):
-                full = size == "year"
-                results[version, size] = measure(source, old, built, options.members, full=full)
-    print(f"{'seconds':34}{options.commit:>10}{'now':>10}{'ratio':>8}")
-    for size in reversed(DAYS):
+                steps = {"full": size == "year", "only_pages": options.pages}
+                results[version, size] = measure(source, old, built, options.members, **steps)
+    print(f"{'seconds':42}{options.commit:>10}{'now':>10}{'ratio':>8}")
+    for size in reversed(sizes):
         for name, now in results["new", size].items():
             before = results["old", size][name]
-            print(f"{f'{name}, {size}':34}{before:10.3f}{now:10.3f}{before / now:8.1f}")
+            print(f"{f'{name}, {size}':42}{before:10.3f}{now:10.3f}{before / now:8.2f}")
+    if options.pages:
+        return
     for name in ("first import of a day", "next import of a day"):
         before, now = (results[v, "year"][name] / results[v, "month"][name] for v in ("old", "new"))
-        print(f"{f'{name}, year/month':34}{before:10.2f}{now:10.2f}")
+        print(f"{f'{name}, year/month':42}{before:10.2f}{now:10.2f}")
 
 
 if __name__ == "__main__":
