@@ -38,7 +38,8 @@ def manual(
     if page is None:
         width = max(map(len, known))
         for name, source in known.items():
-            title = pages[source].read_text(encoding="utf-8").partition("\n")[0]
+            lines = pages[source].read_text(encoding="utf-8").splitlines()
+            title = next(line for line in lines if line.startswith("#"))
             sys.stdout.write(f"{name:{width}}  {title.lstrip('# ').rstrip()}\n")
         return
     name = page.rpartition("/")[2].removesuffix(".md").lower()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from importlib.resources import files
 from pathlib import Path
@@ -17,7 +18,7 @@ from gridpact.apps.manual.sources import RENAMED_PAGES
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
 
-_START = "index.html"
+_START, _ALL_PAGES = "index.html", "contents.html"
 """The start page, whose sections and links define the navigation."""
 _POLICY = (
     "default-src 'none'; script-src 'self' file:; style-src 'self' file: 'unsafe-inline'; "
@@ -48,8 +49,7 @@ def site_of(sources: Mapping[str, Path], cli: Any) -> dict[str, bytes]:
             pages.append(read_page(source, read_markdown(source, path, cli), names))
         else:
             pictures[names[source]] = path.read_bytes()
-    start = next(page for page in pages if page.name == _START)
-    groups = [section for section in start.sections[1:] if section.links]
+    groups = _collect_groups({page.name: page for page in pages})
     assets = files(__package__)
     texts = {
         **{f"{old}.html": _render_redirect(f"{new}.html") for old, new in RENAMED_PAGES.items()},
@@ -59,6 +59,15 @@ def site_of(sources: Mapping[str, Path], cli: Any) -> dict[str, bytes]:
         "search-index.js": _search_index(pages),
     }
     return {name: text.encode() for name, text in texts.items()} | pictures
+
+
+def _collect_groups(pages: Mapping[str, Page]) -> list[Section]:
+    """Return the lists of the first page and of the contents; those with one title are joined."""
+    groups: dict[str, Section] = {}
+    for section in (*pages[_START].sections[1:], *pages[_ALL_PAGES].sections[1:]):
+        earlier = groups[section.title].links if section.title in groups else []
+        groups[section.title] = replace(section, links=[*earlier, *section.links])
+    return [group for group in groups.values() if group.links]
 
 
 def _file_name(source: str) -> str:

@@ -22,6 +22,8 @@ from gridpact.core.files import read_text
 
 _PLACEHOLDER = re.compile(r"^<!-- generated: (.+) -->$", re.MULTILINE)
 """A line such as `<!-- generated: scenario-keys market -->`: a part's name and its arguments."""
+_NOTICE = re.compile(r"\A<!-- generated from .*-->\n")
+"""The first line of a page that a script writes, which is meant for contributors."""
 _PARTS: dict[str, Callable[..., Iterator[str]]] = {
     "scenario-keys": scenario.describe_keys,
     "kinds": transactions.summarise_kinds,
@@ -50,7 +52,7 @@ def read_markdown(source: str, path: Path, cli: Any) -> str:
         "docs/reference/standing-instructions.md": describe_instructions,
         "docs/reference/http-api.md": describe_routes,
     }
-    text = _PLACEHOLDER.sub(_fill_placeholder, read_text(path))
+    text = _PLACEHOLDER.sub(_fill_placeholder, _NOTICE.sub("", read_text(path)))
     if source not in appendices:
         return text
     return f"{text.rstrip()}\n\n{_generate(appendices[source])}\n"
