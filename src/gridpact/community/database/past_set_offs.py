@@ -25,7 +25,7 @@ ALLOCATIONS_FORMAT = 4
 
 def restore_past_set_offs(db: Connection) -> None:
     """Add the allocations that held at the end of a year, and take them back on the next day."""
-    first, last = db.execute("SELECT min(day), max(day) FROM account_entries").fetchone()
+    first, last = db.execute("SELECT min(day), max(day) FROM journal").fetchone()
     members = [member for (member,) in db.execute("SELECT id FROM members")]
     for year in range(int(first[:4]), int(last[:4])) if first else ():
         end, missing_cents = date(year, 12, 31), Counter[tuple[str, str]]()
