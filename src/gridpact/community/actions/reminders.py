@@ -41,6 +41,10 @@ SkipReason = Reason | Literal["may_have_paid", "missing_statement"]
 REASONS: dict[SkipReason, Message] = {
     "direct_debit": Message("The next SEPA file collects it or sets it off."),
     "unassigned_payment": Message("An unmatched payment has this amount. Match it first."),
+    "paid_on_account": Message(
+        "The member has paid on account, which settles no seller's invoice by itself. Assign that "
+        "bank entry again, to the member and to every invoice that it should pay."
+    ),
     "may_have_paid": Message("An unmatched payment seems to be this member's. Match it first."),
     "missing_statement": Message("Its payment may be in a missing bank statement."),
     "deadline_running": Message("The deadline of its last reminder has not passed."),

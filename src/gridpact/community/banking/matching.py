@@ -253,7 +253,9 @@ class Matcher:
         return Payment(row, ((reference, cents or row.cents),))
 
     def allocate_oldest_first(self, row: BankRow, references: Sequence[str]) -> Payment | None:
-        """Divide a payment among one member's unpaid invoices; the newest takes any excess.
+        """Divide a payment among one member's unpaid invoices, the oldest first.
+
+        The member's payments on account take any excess if they are named, or else the newest.
 
         Returns:
             None for outgoing money, and unless all references are such invoices.
@@ -261,9 +263,11 @@ class Matcher:
         items = [self.items[reference] for reference in references if reference in self.items]
         if len(items) < len(references) or len({item.member.id for item in items}) != 1:
             return None
-        if row.net_cents <= 0 or any(item.open_cents <= 0 for item in items):
+        accounts = [item for item in items if item.balance_type == "payment_on_account"]
+        invoices = [item for item in items if item not in accounts]
+        if row.net_cents <= 0 or any(item.open_cents <= 0 for item in invoices):
             return None
-        *older, newest = sorted(items, key=lambda item: (item.due, item.documents))
+        *older, newest = *sorted(invoices, key=lambda item: (item.due, item.documents)), *accounts
         parts, rest_cents = [], row.net_cents
         for item in older:
             parts.append((item.reference, min(item.open_cents, rest_cents)))

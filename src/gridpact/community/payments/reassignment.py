@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.matching import booking_order
 from gridpact.community.database.bank import PENDING, State
+from gridpact.community.database.opening_balances import parse_account_reference
 from gridpact.community.payments.balances import require_bookable
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -61,7 +62,9 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
         raise _reject(name, text)
     entry = _require_single_payment(books.entries[ids[0]])
     books.change(entry.id, State.UNDONE)
-    allocation = books.matcher.allocate(entry.row, wanted)
+    # The open amount of an account is no sum to pay in full.
+    has_account = len(wanted) > 1 and any(map(parse_account_reference, wanted))
+    allocation = None if has_account else books.matcher.allocate(entry.row, wanted)
     allocation = allocation or books.matcher.allocate_oldest_first(entry.row, wanted)
     if allocation is None:
         for target in wanted:

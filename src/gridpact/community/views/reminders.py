@@ -13,6 +13,7 @@ from gridpact.community.database.reminders import (
     ReminderItem,
     select_reminders,
 )
+from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.views.books.entries import list_entries
 from gridpact.community.views.books.invoice_list import list_invoices
@@ -30,7 +31,9 @@ FOLDER = "reminders"
 LEVEL_MAX = 3
 DAYS, DAYS_MAX = 14, 90
 """The usual and the longest time until a reminder's deadline."""
-Reason = Literal["direct_debit", "unassigned_payment", "deadline_running", "last_level"]
+Reason = Literal[
+    "direct_debit", "unassigned_payment", "paid_on_account", "deadline_running", "last_level"
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,11 +90,19 @@ def list_overdue(
     if overdue and office.settings.general_profile.sepa:
         batches = files_for_bank(office, datetime.combine(today, time())).batches
         planned = {item.reference for batch in batches for item in batch.items}
+    # Such money is left beside an overdue invoice only if that is in a seller's name.
+    advanced = {
+        records.owners[item.reference]
+        for item in (account_items(office) if overdue else ())
+        if item.balance_type == "payment_on_account" and item.open_cents < 0
+    }
     for row in overdue:
         if row.reference in planned:
             yield row, "direct_debit"
         elif {row.open_cents, totals[row.member]} & unassigned:
             yield row, "unassigned_payment"
+        elif row.member in advanced:
+            yield row, "paid_on_account"
         else:
             yield row, None
 

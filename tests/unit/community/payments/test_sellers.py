@@ -8,13 +8,16 @@ from tests.support.seller_invoices import import_all
 from tests.support.sepa_office import SUN_IBAN, Run, book_entries, configure
 from tests.unit.community.payments.test_accounts import euros, list_problems, pay_cash
 
-from gridpact.community.actions.bookings import confirm_refunds
+from gridpact.community.actions.bookings import book, confirm_refunds
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.database.sales import make_sales_reference
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, unconfirmed_refunds
 from gridpact.community.payments.batches import files_for_bank, prepare
 from gridpact.community.payments.direct import mark_for_sellers, read_direct_items, unmark_paid
+from gridpact.community.views.books.records import read_records
+from gridpact.community.views.reminders import list_overdue
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -94,3 +97,19 @@ def test_the_office_marks_only_the_named_invoices_and_all_or_none_of_them(market
     assert list_marks(market) == unmarked | {BEN_TO_ROSA: (144, PAID)}
     mark_for_sellers(market, [], [BEN_TO_ROSA], LATER)
     assert list_marks(market) == unmarked
+
+
+def test_a_payment_on_account_holds_a_reminder_until_it_is_divided(market):
+    def list_reasons():
+        overdue = list_overdue(market, read_records(market), LATER)
+        return [reason for row, reason in overdue if row.number == BEN_TO_SOL]
+
+    path, key = market.folder.parent / "bank.csv", unlock(market.folder / KEY)
+    path.write_text(f"Date,Amount,Text\n{PAID},+10.00,Advance\n")
+    (ben,) = (person.id for person in read_people(market.folder) if "Ben" in person.member.name)
+    book(market, [path], key, LATER, paid={"bank.csv:2": ben})
+    assert (list_reasons(), plan_sols_payouts(market)) == (["paid_on_account"], [])
+    book(market, [], key, LATER, paid={"E1": f"{ben},{BEN_TO_SOL}"})
+    assert (list_reasons(), plan_sols_payouts(market)) == ([], [192])
+    assert [item.open_cents for item in account_items(market) if item.balance_type] == [-808]
+    assert unconfirmed_refunds(market) == {}

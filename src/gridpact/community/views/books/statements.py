@@ -97,6 +97,15 @@ def compute_account_statements(records: Records, year: int) -> dict[str, Account
     return _compute_statements(records, year, records.journal)
 
 
+def sum_member_balances(records: Records, year: int) -> dict[str, int]:
+    """Return the cents that each member owes at the end of a year; negative if it is owed them."""
+    balances: dict[str, int] = defaultdict(int)
+    for row in records.journal:
+        if row.member and row.day.year <= year:
+            balances[row.member] += row.change_of(Account.MEMBERS)
+    return balances
+
+
 def compute_producer_statements(records: Records, year: int) -> list[ProducerStatement]:
     """Return the statements of members with credit notes, payouts or a balance from them."""
     references = {d.reference for _, _, d in records.documents.values() if d.kind == "self_billed"}

@@ -14,7 +14,6 @@ from gridpact.apps.web.office.reports.money import list_months, plot_money
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.database.year_lock import read_locked_year
-from gridpact.community.payments.balances import account_items
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.cash_report import compute_cash_report
@@ -23,7 +22,10 @@ from gridpact.community.views.books.reports import describe_year, name_kind
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.community.views.books.sales_letter import name_period
-from gridpact.community.views.books.statements import compute_producer_statements
+from gridpact.community.views.books.statements import (
+    compute_producer_statements,
+    sum_member_balances,
+)
 from gridpact.community.views.books.tables import Table, format_cell
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
 from gridpact.community.views.finances import Finances
@@ -64,10 +66,7 @@ def show_year(request: WebRequest) -> Response[str]:
         energy=energy,
         total=total,
         energy_plot=plot_energy(energy, translator) if total.import_wh else None,
-        open_cents=[
-            *(row.open_cents for row in finances.invoices if row.day.year <= year),
-            *(item.open_cents for item in account_items(finances.office) if item.is_sales_account),
-        ],
+        open_cents=list(sum_member_balances(finances.records, year).values()),
     )
 
 
