@@ -112,23 +112,22 @@ def select_entries(db: Connection, condition: str = "1") -> dict[int, Entry]:
     Args:
         condition: SQL that selects the entries by their `id`.
     """
-    parts = defaultdict(list)
+    parts: dict[int, dict[str, int]] = defaultdict(dict)
     for entry_id, reference, cents in db.execute(
-        "SELECT id, reference, -sum(cents) FROM"  # noqa: S608 - no input in it
+        "SELECT id, reference, cents FROM"  # noqa: S608 - no input in it
         " (SELECT voucher_id AS id, id AS position, reference, cents FROM valid_entries"
-        " WHERE voucher_id IS NOT NULL AND type != 'sale')"
-        f" WHERE {condition} GROUP BY id, reference ORDER BY min(position)"
+        f" WHERE voucher_id AND type != 'sale') WHERE {condition} ORDER BY position"
     ):
-        parts[entry_id].append((reference, cents))
+        parts[entry_id][reference] = parts[entry_id].get(reference, 0) - cents
     entries = {}
-    query = f"SELECT {_NAMES} FROM voucher_list WHERE {condition} ORDER BY id"  # noqa: S608
+    query = f"SELECT {_NAMES} FROM voucher_list WHERE {condition}"  # noqa: S608
     for key, state, batch, similar_id, day, *values, is_transfer in db.execute(query):
         details: list[Any] = [*values, bool(is_transfer)]
         payment = Payment(
-            BankRow(date.fromisoformat(day), *details), tuple(parts[key]), batch or ""
+            BankRow(date.fromisoformat(day), *details), tuple(parts[key].items()), batch or ""
         )
         entries[key] = Entry(key, State(state), payment, similar_id)
-    return entries
+    return dict(sorted(entries.items()))
 
 
 def import_payments(db: Connection, payments: Iterable[Payment]) -> None:
