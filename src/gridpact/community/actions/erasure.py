@@ -6,10 +6,10 @@ from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.connection import compact_database, write_database
+from gridpact.community.database.json_files import erase_archived_member
 from gridpact.community.database.manual_rows import delete_manual_rows
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.meter_names import save_meter_names
-from gridpact.community.database.json_files import erase_archived_member
 from gridpact.community.database.requests import erase_findings
 from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
 from gridpact.community.eda.events import erase_events
