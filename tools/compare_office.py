@@ -213,6 +213,7 @@ def measure(
                 "office's member page": (office, f"/office/members/{member_id}"),
             }
             for name, (browser, path) in pages.items():
+                wait_until_idle(pid)  # Otherwise any one page pays for the server's warm-up.
                 figures[f"first {name}"] = time_task(partial(browser.open, path))
                 figures[f"repeated {name}"] = time_views(browser, path)
             if full:
