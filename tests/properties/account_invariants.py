@@ -1,4 +1,4 @@
-"""What must hold for the stored accounts after every step, computed from the tables alone."""
+"""Invariants of the stored accounts, computed from the tables alone."""
 
 from collections import Counter
 

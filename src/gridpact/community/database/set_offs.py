@@ -27,7 +27,7 @@ _REFERENCES = (
 
 
 class AccountView(NamedTuple):
-    """What counts, besides the stored entries, when set-offs are chosen."""
+    """The inputs of the set-off rule, besides the stored entries."""
 
     sent_cents: Mapping[str, int]
     """The amounts that are with the bank, by payment reference."""

@@ -31,7 +31,7 @@ Purpose = Literal[
     "neutral",
     "suspense",
 ]
-"""What money was paid for, in the order of the report."""
+"""The purposes of payments, in the order of the report."""
 _IS_INCOME: dict[Purpose, bool] = {
     "invoices": True,
     "collected": True,
