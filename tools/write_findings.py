@@ -260,14 +260,14 @@ def list_findings() -> Iterator[tuple[str, set[str], list[str]]]:
     """Yield the code, the levels and the messages of each finding, once per place in the source."""
     for code, level, text, scope in list_calls():
         texts = list_texts(text, scope) or describe_field(text, scope)
-        found = {
+        by_code = {
             name.replace("…", ending): texts if len(texts) <= MESSAGES_MAX else []
             for name in list_texts(code, scope)
             for ending in (COMPOSED_CODES[name] if "…" in name else [""])
         }
         if not isinstance(code, ast.Constant):
-            found |= {name: list_texts(*place) for name, *place in list_pairs(scope.module)}
-        for name, messages in found.items():
+            by_code |= {name: list_texts(*place) for name, *place in list_pairs(scope.module)}
+        for name, messages in by_code.items():
             yield name, list_levels(level, scope, name), messages
 
 
