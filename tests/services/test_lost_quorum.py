@@ -105,7 +105,9 @@ def test_steps_that_lose_the_quorum_take_effect_once(tmp_path, engine, request):
         repeat(BookPayments())
     office = Office.open(folder)
     assert community.summarize_money("m1").owed_cents == invoice.open_cents - 100 > 0
-    balance_nano = office.value(account_key("m1"), Account).available_nano
+    account = office.value(account_key("m1"), Account)
+    # In the afternoon, the member's agent has already reserved money for tomorrow's orders.
+    balance_nano = account.available_nano + account.escrow_nano
     assert balance_nano == (100 - invoice.open_cents) * NANO_PER_CENT
     assert [len(office.entries.issued), list_unrecorded(office)] == [2, []]
     run("ledger", "audit", folder)
