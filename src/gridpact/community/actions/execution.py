@@ -179,6 +179,7 @@ def apply_plan(
             member=plan.member,
         ),
     )
+    session.author = request.author
     before, session.office.is_ledger_behind = _read_versions(session), False
     try:
         outcome = action.apply(session, plan.preview)

@@ -65,6 +65,8 @@ class Session:
     unlock: Callable[[], SigningKey]
     progress: Progress = lambda *_: None
     read_mail_password: Callable[[], str] = str
+    author: str = ""
+    """The author of the request that is being applied."""
 
     @cached_property
     def key(self) -> SigningKey:

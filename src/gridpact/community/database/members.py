@@ -120,6 +120,7 @@ def erase_member(db: Connection, member_id: str) -> None:
     db.execute("DELETE FROM metering_points WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM mandates WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM answers WHERE member_id = ?", (member_id,))
     db.execute(
         "UPDATE sepa_items SET route = ''"
         " WHERE reference IN (SELECT reference FROM payment_references WHERE member_id = ?)",
