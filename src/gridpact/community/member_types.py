@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import date
-from itertools import count
+from itertools import count, pairwise
 from typing import Literal
 
 import msgspec
@@ -55,7 +55,7 @@ class Member:
     mandate: Mandate | None = None
     """The direct debit mandate, or None if the member pays by transfer."""
     vat: str = DEFAULT_STATUS
-    """VAT status, for its credit notes."""
+    """The latest VAT status. `vat_timeline` has the status of every day."""
     outside: tuple[Holding, ...] = ()
     """Metering points that do not take part: requested, awaiting consent or refused."""
     account_holder: str = ""
@@ -66,6 +66,8 @@ class Member:
     """Total power of a seller's plants in an organiser's market; 0 if it is not stated."""
     is_household: bool = True
     """Whether a seller is a household; a supplier's duties then apply from a smaller plant size."""
+    vat_steps: tuple[tuple[date, str], ...] = ()
+    """Each VAT status with its first day, in order; empty if the status never changes."""
 
     @property
     def name(self) -> str:
@@ -76,6 +78,24 @@ class Member:
     def points(self) -> tuple[Holding, ...]:
         """All metering points of the member, whether they take part or not."""
         return (*self.holdings, *self.outside)
+
+    @property
+    def vat_timeline(self) -> str | dict[date, str]:
+        """The VAT status, or the statuses by first day, of which the first is `FIRST_DATE`."""
+        return dict(self.vat_steps) or self.vat
+
+    def get_vat_status(self, day: date) -> str:
+        """Return the VAT status of a day."""
+        started = (status for first_day, status in reversed(self.vat_steps) if first_day <= day)
+        return next(started, self.vat)
+
+    def with_vat_timeline(self, timeline: str | Mapping[date, str]) -> Member:
+        """Return the member with other VAT statuses. The first also applies before its day."""
+        dated = [(FIRST_DATE, timeline)] if isinstance(timeline, str) else sorted(timeline.items())
+        # Equal timelines must compare as equal, so steps that change nothing are dropped.
+        steps = [(FIRST_DATE, dated[0][1])]
+        steps += (step for (_, before), step in pairwise(dated) if step[1] != before)
+        return replace(self, vat=steps[-1][1], vat_steps=tuple(steps) if steps[1:] else ())
 
     def with_number(self, number: str) -> Member:
         """Return the member with a member number, which is also the default mandate reference."""

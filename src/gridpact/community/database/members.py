@@ -41,6 +41,9 @@ def select_members(db: Connection) -> list[Person]:
     mandates = select_mandates(db)
     rows = db.execute("SELECT * FROM sellers")
     sellers = {row["member_id"]: (row["plant_w"], bool(row["is_household"])) for row in rows}
+    steps = defaultdict(list)
+    for row in db.execute("SELECT * FROM vat_steps ORDER BY first_day"):
+        steps[row["member_id"]].append((date.fromisoformat(row["first_day"]), row["status"]))
     people = []
     for row in db.execute("SELECT * FROM members ORDER BY position"):
         points = holdings[row["id"]]
@@ -53,6 +56,7 @@ def select_members(db: Connection) -> list[Person]:
             row["account_holder"],
             row["mandate_last_used"] and date.fromisoformat(row["mandate_last_used"]),
             *sellers.get(row["id"], (0, True)),
+            tuple(steps[row["id"]]),
         )
         people.append(Person(row["id"], row["public_key"], row["sealed_key"], member))
     return people
@@ -86,6 +90,9 @@ def save_members(db: Connection, people: Sequence[Person], stored: Sequence[Pers
         last_used = member.mandate_last_used and str(member.mandate_last_used)
         billing = member.vat, member.account_holder, last_used, member.party.id
         db.execute(_SAVE_MEMBER, (person.id, position, *keys, *billing, *details))
+        db.execute("DELETE FROM vat_steps WHERE member_id = ?", (person.id,))
+        steps = ((person.id, str(day), status) for day, status in member.vat_steps)
+        db.executemany("INSERT INTO vat_steps VALUES (?, ?, ?)", steps)
         for holding in member.points:
             values = (
                 str(value) if isinstance(value, date) else value
@@ -120,6 +127,7 @@ def erase_member(db: Connection, member_id: str) -> None:
     db.execute("DELETE FROM metering_points WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM mandates WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM vat_steps WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM answers WHERE member_id = ?", (member_id,))
     db.execute(
         "UPDATE sepa_items SET route = ''"

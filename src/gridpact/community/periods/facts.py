@@ -56,7 +56,7 @@ class BillingFacts:
 
     @cached_property
     def _statuses(self) -> dict[str, str | dict[date, str]]:
-        return {member: person.member.vat for member, person in self.people.items()}
+        return {member: person.member.vat_timeline for member, person in self.people.items()}
 
     @cached_property
     def lines(self) -> dict[Series, list[BilledLine]]:
@@ -205,7 +205,7 @@ class BillingFacts:
     ) -> Vat:
         """Return a day's VAT by some parties' statuses, and by the member table for the others."""
         seller, buyer = (
-            get_status_on(statuses.get(party) or self.people[party].member.vat, day)
+            get_status_on(statuses.get(party) or self._statuses[party], day)
             for party in series.parties
         )
         settings = self.office.settings
