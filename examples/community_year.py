@@ -101,7 +101,6 @@ def main(data: Path, out: Path) -> None:
     settings = settings.replace('street = ""', 'street = "Hauptplatz 1"')
     settings = settings.replace('town = ""', 'town = "Wien"')
     settings = settings.replace('tax_number = ""', 'tax_number = "12 345/6789"')
-    settings = settings.replace("correction_days = 90", "correction_days = 30")
     (folder / "community.toml").write_text(settings, "utf-8")
     write_members(out / "members.csv")
     gridpact("community", "members", folder, out / "members.csv")

@@ -38,7 +38,9 @@ SWISS_ACCOUNTS = """\
 vat_id = ""              # if you are registered for VAT, such as "CHE-123.456.789 MWST"
 iban = ""
 qr_iban = ""             # optional: the QR-IBAN of the same account"""
-SHARING_KEYS = "correction_days = 90     # number of days for which readings can still be corrected"
+SHARING_KEYS = (
+    "correction_days = 90     # days after an invoice for which its readings can be corrected"
+)
 SHARING_PRICES = """\
 # Both sides gain if `shared` is above `feed_in` and, with VAT, below `retail` less `network_fee`.
 [prices]                 # cents per kWh; without VAT, except `retail` and `network_fee`

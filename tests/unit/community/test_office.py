@@ -335,7 +335,7 @@ def test_a_member_that_has_left_and_paid_is_forgotten(office: Office) -> None:
         forget(office, "Ada Moser", key)
     assert office.entries == before
     book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)
-    end_days(office, key, date(2027, 3, 1))
+    end_days(office, key, date(2027, 3, 4))
     late = import_of(office, [day_file(office.folder.parent, FIRST, sun=0.5)], {}, estimates=False)
     assert (late.tasks, "too late" in late.left_out[0]) == ([], True)
     left = forget(office, "Ada Moser", key)
@@ -344,7 +344,7 @@ def test_a_member_that_has_left_and_paid_is_forgotten(office: Office) -> None:
     assert "Ada" not in repr(read_people(office.folder))
     assert not any("/m1/" in name for name in office.entries if not name.startswith("closure"))
     join(office, f"Name;Zählpunkt;Richtung;bis\n{SUNS}")
-    later = date(2027, 3, 1)
+    later = date(2027, 3, 4)
     assert take(office, day_file(office.folder.parent, later)) == [later]
     assert [page.stem for page in close(office, "2026-11", key, later)] == ["2026-0002"]
     assert audit_ledger(office.folder / LEDGER).ok

@@ -22,11 +22,12 @@ from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.predecessors import erase_from_predecessors
 from gridpact.community.membership.preferences import erase_preferences
 from gridpact.community.office import LEDGER, Task
+from gridpact.community.periods.day_endings import plan_endings
 from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.readings.copies import erase_copies
 from gridpact.community.trading.connections import remove_bus
 from gridpact.community.views.energy.retained_sales import retain_sales
-from gridpact.community.views.erasure import list_obstacles
+from gridpact.community.views.erasure import list_days_to_end, list_obstacles
 from gridpact.community.views.period_totals import erase_period_totals
 from gridpact.core.errors import Problem
 from gridpact.ledger.accounts.erasures import NameErasure, erasure_key
@@ -59,9 +60,11 @@ class Erasure(NamedTuple):
     """The day from which the last of the documents may be deleted."""
 
 
-def forget(office: Office, name: str, key: SigningKey) -> Erasure:
+def forget(office: Office, name: str, key: SigningKey, today: date | None = None) -> Erasure:
     """Close a member's account and remove its data from the ledger and the office's records.
 
+    Args:
+        today: the day by which the member's old days are ended; without it, none is.
     Raises:
         InputError: there is no such member, or it has open days or an open amount.
     """
@@ -71,9 +74,10 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     ledger = office.folder / LEDGER
     if closure_key(person.id) not in office.entries:
         if obstacles := [
-            Problem(person.member.name, text) for text in list_obstacles(office, person)
+            Problem(person.member.name, text) for text in list_obstacles(office, person, today)
         ]:
             raise build_stop("erasure_blocked", obstacles)
+        office.write(plan_endings(list_days_to_end(office, person, today)), key)
         with read_ledger(ledger) as view:
             retain_sales(office.folder, view, person)
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)

@@ -214,7 +214,7 @@ class EraseMember(Action[Person, Erasure]):
 
     def apply(self, session: Session, preview: Person) -> ActionOutcome[Erasure]:
         """Erase the member."""
-        erasure = forget(session.office, preview.id, session.key)
+        erasure = forget(session.office, preview.id, session.key, session.today)
         progress = describe_erasures(session.office, preview.id)
         copies = Message("Earlier backups and exported tables still contain the data.")
         findings = [

@@ -58,6 +58,8 @@ class PeriodFacts(msgspec.Struct, frozen=True):
     """Set from a cancellation until its replacement."""
     replaced_statuses: dict[date, str | dict[date, str]] = {}
     """The community's earlier VAT statuses, by the day on which a correction replaced them."""
+    closed_on: date | None = None
+    """The day of the close or of its latest replacement, whatever date the documents have."""
 
     def get_own_status(self, day: date) -> str | dict[date, str]:
         """Return the community's VAT status in this period, as it was recorded on a day."""

@@ -117,7 +117,7 @@ def describe_placeholders(
     for first, last, members in spans_of(names):
         yield Message(
             "{days}: the contracts of {names} bill nothing for lack of readings. Import these "
-            "within {limit} days of their dates, and the next invoices bill the energy.",
+            "within {limit} days of closing their month, and the next invoices bill the energy.",
             days=DayRange(first, last),
             names=", ".join(members),
             limit=office.settings.correction_days,

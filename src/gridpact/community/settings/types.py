@@ -72,7 +72,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     minimum_amount: Annotated[float, Meta(ge=0, le=MINIMUM_AMOUNT_MAX)] = 0
     """The smallest amount that is collected or paid out. A smaller one is carried forward."""
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
-    """Days for which a day's readings can still be corrected."""
+    """Days after its invoice for which a day's readings can still be corrected."""
     wait_for_final_values: bool = False
     """Whether a period with provisional values stays open. New communities start with it on."""
     vat: str | Annotated[dict[date, str], Meta(min_length=1)] = "small_business"

@@ -9,8 +9,10 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Office
+from gridpact.community.periods.day_endings import list_old_days
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.readings.copies import list_remaining
+from gridpact.community.readings.staleness import find_stale_days
 from gridpact.community.views.allowances import list_allowance_obstacles
 from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.core.model import Phase, SlotState
@@ -70,8 +72,23 @@ def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
         )
 
 
-def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
-    """Yield the reasons why a member cannot be erased yet."""
+def list_days_to_end(office: Office, person: Person, today: date | None) -> list[date]:
+    """Return the days that a member's erasure ends, because they still have its readings.
+
+    A member need not wait for the time that began with the invoice. In a market, a close has
+    already ended these days.
+    """
+    if today is None or office.settings.is_trading:
+        return []
+    return sorted(set(list_old_days(office, today)) & set(_list_member_days(office, person)))
+
+
+def list_obstacles(office: Office, person: Person, today: date | None = None) -> Iterator[Message]:
+    """Yield the reasons why a member cannot be erased yet.
+
+    Args:
+        today: the day of the erasure; without it, every open day of the member is an obstacle.
+    """
     view = office.view
     yield from get_mode(office).list_erasure_obstacles(person)
     slots = view.scan("slot/", SlotState).values()
@@ -85,24 +102,20 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
             "and wait until that day has been invoiced.",
             day=date.fromisoformat(max(open_days)),
         )
-    if days := [
-        day
-        for day in office.entries.list_days("energy", "member-day", "traded-day", GOODS_DAY)
-        for make_key in (energy_key, member_day_key, traded_key, goods_day_key)
-        if make_key(person.id, MARKET, day.isoformat()) in office.entries
-    ]:
-        last_day = days[-1]
+    ending = list_days_to_end(office, person, today)
+    if days := [day for day in _list_member_days(office, person) if day not in ending]:
+        yield _explain_open_day(office, days[-1])
+    if ending and (stale := find_stale_days(office, read_people(office.folder)).keys() & ending):
         yield Message(
-            "The energy of {day} can still be corrected. On or after {end}, close any billing "
-            "period, and then erase the member.",
-            day=last_day,
-            end=last_day + timedelta(days=office.settings.correction_days + 1),
+            "Members, prices or readings have changed since {day} was settled. Import the member "
+            "table again first.",
+            day=min(stale),
         )
     yield from list_allowance_obstacles(view, person.id)
-    closed = read_closed_bills(office)
+    closed, ending_periods = read_closed_bills(office), set(map(office.settings.period, ending))
     for period in closed:
         for bill, document in list_unreplaced(closed, period):
-            if person.id in (bill.member, parse_seller(bill.bill)):
+            if period in ending_periods or person.id in (bill.member, parse_seller(bill.bill)):
                 yield Message(
                     "{number} is cancelled and has no replacement yet. Close {period} again first.",
                     number=document.number,
@@ -134,3 +147,32 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
                 "command line: `gridpact community bank write-off`).",
                 amount=amount,
             )
+
+
+def _list_member_days(office: Office, person: Person) -> list[date]:
+    """Return the days of which the ledger's state has a member's readings or results, in order."""
+    return [
+        day
+        for day in office.entries.list_days("energy", "member-day", "traded-day", GOODS_DAY)
+        if any(
+            make_key(person.id, MARKET, day.isoformat()) in office.entries
+            for make_key in (energy_key, member_day_key, traded_key, goods_day_key)
+        )
+    ]
+
+
+def _explain_open_day(office: Office, day: date) -> Message:
+    end = day + timedelta(days=office.settings.correction_days + 1)
+    if office.settings.is_trading:
+        return Message(
+            "The energy of {day} can still be corrected. On or after {end}, close any billing "
+            "period, and then erase the member.",
+            day=day,
+            end=end,
+        )
+    return Message(
+        "The energy of {day} can still be corrected. Erase the member on or after {end}, once "
+        "that day is invoiced.",
+        day=day,
+        end=end,
+    )

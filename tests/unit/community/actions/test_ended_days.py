@@ -2,12 +2,13 @@
 
 import re
 from dataclasses import replace
-from datetime import date
+from datetime import date, timedelta
 from shutil import copytree
 
 import lxml.html
 import pytest
 from tests.support.community_folder import ADA, BEN, day_file, join, new_office, take
+from tests.support.ended_days import end_days_until
 from tests.support.tariff_settings import edit_settings, time_table
 from tests.unit.apps.web.member.member_client import browse
 from tests.unit.apps.web.office_client import clicking, words_of
@@ -63,8 +64,7 @@ def books(billed, tmp_path):
 
 
 def end_days(books, count):
-    edit_settings(books.office, correction_days=66 - count)
-    books.close(NOVEMBER)
+    end_days_until(books.folder, DAYS[0] + timedelta(days=count - 1))
     assert list_ended_days(books.office) == list(DAYS[:count])
 
 
@@ -220,7 +220,8 @@ def test_the_amount_of_one_metering_point_needs_a_price_that_no_other_had(tmp_pa
     table = write_table("\n".join(f"Ada;{p};Verbrauch;29.11.2026;30.11.2026" for p in (ADA, BEN)))
     office = new_office(tmp_path, add_column(table, "Preis ct/kWh", 21, other, ""))
     take(office, *(day_file(tmp_path, day, ben=True) for day in DAYS))
-    end_days(books := Books(office.folder), 2)
+    (books := Books(office.folder)).close(NOVEMBER)
+    end_days(books, 2)
     assert enter_table(books, add_column(table, "Preis ct/kWh", 16, other, "")) == (1, [amount])
 
 

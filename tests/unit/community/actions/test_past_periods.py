@@ -16,6 +16,7 @@ from tests.support.community_folder import (
     statement,
     take,
 )
+from tests.support.ended_days import end_period
 from tests.support.tariff_settings import edit_settings
 
 from gridpact import Community
@@ -301,8 +302,7 @@ def test_a_one_off_fee_is_corrected_to_its_new_amount(books):
 
 
 def test_fees_are_final_with_the_energy(books):
-    edit_settings(books.office, correction_days=10)
-    books.close(NOVEMBER)
+    end_period(books.folder, NOVEMBER)
     join(books.office, HANDOVER)
     assert books.close(DECEMBER) == {}
 

@@ -121,7 +121,7 @@ def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(
     delete_cache(folder / LEDGER)
     assert read_history(folder, person(office, other).id) == before
 
-    assert forget(office, erased, key).documents == [invoice]
+    assert forget(office, erased, key, today).documents == [invoice]
     assert read_history(folder, person(office, other).id) == before
     assert list_contracts(office) == []
     for path in filter(Path.is_file, (folder / LEDGER).rglob("*")):
@@ -133,5 +133,5 @@ def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(
     assert len(export["documents"]) == 1
     assert sum(sale["energy_wh"] for sale in export.get("retained_sales", ())) == before[0].sold_wh
     assert call("community", "backup", folder, tmp_path / "backups").code == 0
-    forget(office, other, key)
+    forget(office, other, key, today)
     assert [record.lines for record in read_retained_sales(folder)] == [[]]

@@ -96,8 +96,8 @@ def forget(
 ) -> None:
     """Erase a former member's personal data: readings, bill lines, address and keys.
 
-    The member must have left and paid. Erasure is possible after the first `close` once
-    `correction_days` have passed since the member's last day.
+    The member must have left and paid. Erasure is possible once the member's last day is invoiced
+    and older than `correction_days`. Nobody's readings of its days can be corrected afterwards.
 
     Example: `gridpact community forget sonnfeld "Ben Kern"`
     """

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import MARKET, Task
@@ -15,8 +15,6 @@ from gridpact.ledger.archive.types import ArchiveDay, ArchivePeriod
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
-    from datetime import date
-
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -24,16 +22,15 @@ PIECES_PER_BLOCK = 32
 """Archive transactions per block, enough for a month. Gates can close between the blocks."""
 
 
-def archive_periods(office: Office, key: SigningKey, before: date) -> None:
-    """Move the closed periods that ended before a day, with their days, out of the live state."""
-    tasks = list(_plan(office, before))
+def archive_periods(office: Office, key: SigningKey, periods: Collection[str]) -> None:
+    """Move closed periods and their ended days out of the live state."""
+    tasks = list(_plan(office, periods))
     for first in range(0, len(tasks), PIECES_PER_BLOCK):
         office.write(tasks[first : first + PIECES_PER_BLOCK], key)
 
 
-def _plan(office: Office, before: date) -> Iterator[Task]:
+def _plan(office: Office, periods: Collection[str]) -> Iterator[Task]:
     days_of = office.settings.days_of
-    periods = [name for name in office.issued_periods() if days_of(name)[1] < before]
     if not periods:
         return
     rules, draft = rules_of(office.genesis), simulate(office, ())[0].draft(0)

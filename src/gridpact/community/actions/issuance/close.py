@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.actions.issuance.archiving import archive_periods
+from gridpact.community.actions.issuance.correction_notes import explain_corrections
 from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.actions.issuance.period_facts import finalize_fees, plan_facts
@@ -24,8 +25,9 @@ from gridpact.community.ledger_days import settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import MARKET, Task, command_line
+from gridpact.community.office import command_line
 from gridpact.community.periods.bill_lines import BillLines
+from gridpact.community.periods.day_endings import list_expired_periods, list_old_days, plan_endings
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue_log import (
     Numbering,
@@ -48,11 +50,9 @@ from gridpact.community.views.periods import days_to_settle
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.tables.calendar import days_between
-from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.kernel import account_key
 from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.rules.keys import bill_key
-from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.storage.store import LedgerStore
 
 if TYPE_CHECKING:
@@ -95,8 +95,12 @@ def close(
         bills = drafted
     else:
         bills = preview_closed_bills(office, period, today, issue_date)
-    facts = plan_facts(office, period, issue_date or today).changed if bills else {}
+    facts = {}
     if bills:
+        planned = plan_facts(office, period, issue_date or today)
+        # A back-dated document must not shorten the time for corrections.
+        recorded = msgspec.structs.replace(planned.get(period), closed_on=today)
+        facts = planned.changed | {period: recorded}
         office.write(plan_fee_declaration(office), key)
     paths = issue_bills(office, period, bills, key, progress, facts)
     # A day with outdated results must not become final. Drafting new bills has ruled that out.
@@ -169,11 +173,12 @@ def preview_closed_bills(
 
 
 def complete_drafts(office: Office, bills: Sequence[ClosedBill]) -> None:
-    """Add the members' accounts and ways to pay, tax notes and the design to numbered drafts."""
+    """Add the members' accounts and ways to pay, notes and the design to numbered drafts."""
     add_accounts(office, bills)
     design = read_design(office.folder)
     for bill in bills:
-        noted = [add_tax_notes(document, office.settings) for document in bill.documents]
+        explained = [explain_corrections(office, document) for document in bill.documents]
+        noted = [add_tax_notes(document, office.settings) for document in explained]
         bill.documents[:] = [apply_design(document, design) for document in noted]
 
 
@@ -339,15 +344,15 @@ def _has_only_unbilled_days(office: Office, period: str) -> bool:
 
 def end_days(office: Office, key: SigningKey, today: date) -> None:
     """End the days that can no longer be corrected; then archive the periods that are complete."""
-    last = today - timedelta(days=office.settings.correction_days)
-    issued, first_day = office.issued_periods(), get_mode(office).get_first_day()
-    billed = [day for day in office.open_days() if office.settings.period(day) in issued]
-    history = sorted(day for day in unsettled_days(office) if day < first_day)
-    tasks = [
-        Task(Kind.END_DAY, EndDay(MARKET, day.isoformat(), 0), None, f"end of {day}")
-        for day in (*history, *billed)
-        if day < last
+    settings, expired = office.settings, list_expired_periods(office, today)
+    limit = today - timedelta(days=settings.correction_days)
+    first_day = get_mode(office).get_first_day()
+    history = sorted(day for day in unsettled_days(office) if day < min(first_day, limit))
+    billed = [
+        day
+        for day in list_old_days(office, today)
+        if settings.is_trading or settings.period(day) in expired
     ]
-    office.write(tasks, key)
-    finalize_fees(office, last)
-    archive_periods(office, key, last)
+    office.write(plan_endings([*history, *billed]), key)
+    finalize_fees(office, expired)
+    archive_periods(office, key, expired)

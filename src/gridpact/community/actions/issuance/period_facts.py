@@ -19,7 +19,7 @@ from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator
     from datetime import date
 
     from gridpact.community.office import Office
@@ -48,14 +48,14 @@ def store_inferred_facts(office: Office, periods: Iterable[str] = ()) -> None:
             save_period_facts(db, facts.changed)
 
 
-def finalize_fees(office: Office, before: date) -> None:
-    """Stop correcting the fees of periods that ended before a day and have no correction due."""
+def finalize_fees(office: Office, periods: Collection[str]) -> None:
+    """Stop correcting the fees of those periods that have no open day and no correction due."""
     facts = get_mode(office).read_facts()
     rows = OfficeRows(facts)
     final = {
         period: replace(facts.get(period), are_fees_final=True)
         for period in facts.list_unfinished()
-        if office.settings.days_of(period)[1] < before
+        if period in periods
         and period not in facts.open_periods
         and not any(rows.correct_fees(Series(member, "invoice"), period) for member in facts.people)
     }
@@ -99,7 +99,6 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
             Message("If that was a mistake, first choose “Corrections” on the Billing page.")
         )
         yield Finding("setting_differs", Level.CONFIRM, join_messages(" ", text, remedy))
-    yield from _check_replacements(facts)
     for name in facts.list_unfinished():
         if accepted := sorted(facts.get(name).accepted & facts.people.keys()):
             text = Message(
@@ -109,27 +108,3 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
                 names=", ".join(facts.people[member].member.name for member in accepted),
             )
             yield Finding("fees_accepted", Level.NOTE, text)
-
-
-def describe_unsplittable(numbers: set[str]) -> Message:
-    """Return the remedy for documents with a row in whose days the corrected VAT changes."""
-    return Message(
-        "The VAT changes within the days of a row, which only a replacement can split. "
-        "Afterwards, cancel these documents and close their periods again: {numbers}.",
-        numbers=", ".join(sorted(numbers)),
-    )
-
-
-def _check_replacements(facts: BillingFacts) -> Iterator[Finding]:
-    """Name the documents whose corrected VAT is still unbilled, because it needs a replacement."""
-    rows = OfficeRows(facts)
-    numbers = {
-        item.document.number
-        for period, recorded in facts.stored.items()
-        for series in (facts.lines if recorded.corrected_sellers else ())
-        if series.parties[0] in recorded.corrected_sellers and facts.has_parties(series)
-        for item in rows.list_unsplittable(series, period)
-        if item.line.is_on_ledger
-    }
-    if numbers:
-        yield Finding("replacement_needed", Level.WARNING, describe_unsplittable(numbers))

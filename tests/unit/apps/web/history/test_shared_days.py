@@ -117,7 +117,7 @@ def test_erasure_removes_the_member_and_keeps_the_others(office, open_folder):
     before, _ = read_everything(history)
     energies = read_energies(history)
     assert b"m3" in get_cache(office).read_bytes()
-    forget(office, "m3", key)
+    forget(office, "m3", key, MUCH_LATER)
     assert not get_cache(office).exists()
     after, slots = read_everything(history)
     assert after == before | {"m3": {}}

@@ -121,7 +121,7 @@ def test_no_page_links_to_an_erased_seller(tmp_path, monkeypatch):
             return set(re.findall(r'href="/office/members/(m\d+)"', "".join(texts)))
 
         assert "m1" in list_linked_members()
-        forget(office, "Rosa", key)
+        forget(office, "Rosa", key, today)
         assert "m1" not in list_linked_members()
         assert "Rosa" in words_of(client.get(pages[1]))  # issued invoices are retained
 

@@ -19,7 +19,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.erasure import Erasure
 from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.types import ActionOutcome
-from gridpact.community.views.erasure import list_obstacles
+from gridpact.community.views.erasure import list_days_to_end, list_obstacles
 from gridpact.community.views.member_export import export_member
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.seats import get_seats
@@ -58,14 +58,15 @@ def erase_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
 
 def _render_erasure(request: WebRequest, member_id: str, form: Form) -> Response[str]:
     snapshot, person = find_member(request, member_id)
-    office = snapshot.office
+    office, today = snapshot.office, get_context(request).today
     return render(
         request,
         "office/members/erase.html",
         status=200 if form.is_valid else 422,
         person=person,
         form=form,
-        obstacles=list(list_obstacles(office, person)),
+        obstacles=list(list_obstacles(office, person, today)),
+        ending_days=list_days_to_end(office, person, today),
         validators=get_seats(office.genesis, office.view).list_connected(),
         years=office.settings.general_profile.retention_years,
     )

@@ -158,7 +158,7 @@ CORRECTION_DAYS = Field(
     "correction_days",
     Message("Time for corrections"),
     Number(1, 1100, unit=DAYS),
-    Message("How long the readings of a day can be corrected."),
+    Message("How long after an invoice its readings can be corrected."),
 )
 FINAL_VALUES = Field(
     "wait_for_final_values",
