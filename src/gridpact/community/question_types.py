@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import date
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -22,3 +23,5 @@ class Question:
     """The id of the member whom it concerns, if it concerns only one."""
     changes_documents: bool = True
     """Whether its answer can change the next documents, so that `close` repeats it."""
+    first_day: date = date.min
+    """The first day whose documents its answer can change."""

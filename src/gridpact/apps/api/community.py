@@ -10,7 +10,7 @@ from pathlib import Path
 from secrets import token_hex
 from typing import TYPE_CHECKING, Generic
 
-from gridpact.community import clock
+from gridpact.community import clock, question_types
 from gridpact.community.actions import execution
 from gridpact.community.actions.anchoring import anchor_if_due
 from gridpact.community.actions.bookings import Question, list_unmatched
@@ -27,6 +27,7 @@ from gridpact.community.views.books.accountant.table import read_table_text
 from gridpact.community.views.books.invoice_list import InvoiceRow, list_invoices
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.history import list_requests
+from gridpact.community.views.questions import list_questions
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
 
@@ -142,6 +143,10 @@ class Community:
     def list_unmatched(self) -> list[Question]:
         """Return the bank entries that wait for a decision, with their suggestions."""
         return list(list_unmatched(Office.open(self.folder, cache=self._cache)))
+
+    def list_questions(self) -> list[question_types.Question]:
+        """Return the open questions, as `status` lists them."""
+        return list_questions(Office.open(self.folder, cache=self._cache))
 
     def list_history(self, member: str = "") -> list[LoggedRequest]:
         """Return all requests, or those by or about one member, the latest first."""

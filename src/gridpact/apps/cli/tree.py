@@ -127,6 +127,7 @@ _COMMUNITY = Group(
             "status": Command(
                 "office.status:status", "Show what is missing, held, overdue or unpaid."
             ),
+            "answer": Command("office.answer:answer", "Answer a question that status lists."),
             "run": Command(
                 "office.monthly_run:run", "Do the month in one step: close, send, SEPA, backup."
             ),

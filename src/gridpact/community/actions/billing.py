@@ -47,6 +47,7 @@ from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.trading.market_days import project_billing
 from gridpact.community.views.checks import check_drafts
 from gridpact.community.views.office_copy import check_copied, read_status, require_copied
+from gridpact.community.views.questions import apply_answers, check_questions
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.client.submission import runs_by_itself
@@ -87,7 +88,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         bills = preview(office, self.period, today, self.issue_date)
         documents = [document for bill in bills for document in bill.documents]
         findings = [
-            *self._check(office, documents),
+            *apply_answers(office, self._check(office, documents)),
             *check_drafts(office, self.period, bills, today),
             *check_corrected_drafts(office, self.period, bills),
             *check_missing_replacements(office, bills),
@@ -96,6 +97,8 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             *DebitForecast(office).check(bills),
             *list_findings("no_replacement", Level.NOTE, _explain_empty_replacements(bills)),
         ]
+        if bills or not read_bills(office, self.period):  # Otherwise it only writes missing files.
+            findings += check_questions(office, self.period)
         if has_limit(office):
             billed, _ = project_billing(office, get_mode(office).plan_day_billing())
             findings += check_limit(billed, plan_issue(billed, self.period, bills))

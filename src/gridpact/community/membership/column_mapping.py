@@ -32,9 +32,15 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 FILE = "member-columns.json"
+FEE = "fee"
+"""What a column with fee groups looks like. It is no field, because fees apply to all members."""
 _LEAVING = re.compile(
     r"austritt|ausgetreten|ausgeschieden|auszug|kündig|abmeld|abgemeldet|beendet|(?<!sp)ende\b"
     r"|\bbis\b|\b(end|exit|left|until|last day)\b|leav|terminat|cancel"
+)
+_FEE_GROUP = re.compile(
+    r"beitr(a|ä|ae)g|geb(ü|ue)hr|mitglied(s|er|schafts)? ?(tarif|art|typ|kategorie|gruppe|klasse)"
+    r"|\b(fees?|dues)\b|member(ship)? (tariff|type|class|category|group|level|plan|tier)"
 )
 
 
@@ -50,12 +56,34 @@ class ColumnQuestion(NamedTuple):
 
     column: str
     field: str
-    doubt: Message
+    """The field that it looks like: `to`, `payment` or `FEE`."""
+
+    @property
+    def doubt(self) -> Message:
+        """The sentences that say what happens without the column."""
+        if self.field == FEE:
+            return Message(
+                "Column {column} looks like a fee group, but is not used. All members pay the "
+                "same fees; a manual row can refund or charge a difference.",
+                column=shown(self.column),
+            )
+        if self.field == "payment":
+            return Message(
+                "Column {column} looks like a payment method, but is not used. Everybody with a "
+                "mandate date is debited.",
+                column=shown(self.column),
+            )
+        return Message(
+            "Column {column} looks like a leaving date, but is not used. Members are billed "
+            "beyond it.",
+            column=shown(self.column),
+        )
 
     @property
     def message(self) -> Message:
         """The doubt, with the options that answer it in a terminal."""
-        answers = f'--column "{self.column}={self.field}" or --column "{self.column}={IGNORE}"'
+        fields = [IGNORE] if self.field == FEE else [self.field, IGNORE]
+        answers = " or ".join(f'--column "{self.column}={field}"' for field in fields)
         return verbatim(f"{self.doubt} Add {answers}.").in_browser(self.doubt)
 
 
@@ -123,7 +151,7 @@ def _recall_fields(table: Table, remembered: Sequence[ColumnMapping]) -> dict[st
 def ask_about_columns(
     table: Table, unused: Sequence[str], columns: Mapping[str, str]
 ) -> Iterator[ColumnQuestion]:
-    """Yield a question for each unused column that may say how members pay or when they leave."""
+    """Yield a question for each unused column that may decide what or how members pay."""
 
     def read_values(name: str) -> set[str]:
         rows = filled_rows(table, [name], ProblemLog(table.name)).iter_rows()
@@ -134,23 +162,26 @@ def ask_about_columns(
             FIRST_DATE < (parse_day(text) or LAST_DATE) < LAST_DATE for text in read_values(name)
         )
 
+    def differs_between_rows(name: str) -> bool:
+        # The names keep the rows in which this column is empty, which is a group too.
+        names = [columns[key] for key in ("name", "first", "last") if key in columns]
+        rows = filled_rows(table, [name, *names], ProblemLog(table.name)).iter_rows()
+        return len({row[1].strip() for row in rows}) > 1
+
     may_debit_all = "signed" in columns and "debit" not in columns
     for name in unused:
         if may_debit_all and is_payment_column(name, read_values(name)):
-            text = Message(
-                "Column {column} looks like a payment method, but is not used. Everybody with a "
-                "mandate date is debited.",
-                column=shown(name),
-            )
-            yield ColumnQuestion(name, "payment", text)
+            yield ColumnQuestion(name, "payment")
         elif (
             _LEAVING.search(plain_name(name))
             and has_days(name)
             and not ("to" in columns and has_days(columns["to"]))
         ):
-            text = Message(
-                "Column {column} looks like a leaving date, but is not used. Members are billed "
-                "beyond it.",
-                column=shown(name),
-            )
-            yield ColumnQuestion(name, "to", text)
+            yield ColumnQuestion(name, "to")
+        # A column such as "Beitrag bezahlt am" records payments, and says nothing about fees.
+        elif (
+            _FEE_GROUP.search(plain_name(name))
+            and differs_between_rows(name)
+            and not has_days(name)
+        ):
+            yield ColumnQuestion(name, FEE)

@@ -11,7 +11,10 @@ _DEBIT = re.compile(
     r"(sepa ?)?(core|(basis ?)?lastschrift|(bank)?einzug|abbuchung|(direct )?debit)|sepa"
 )
 _TRANSFER = re.compile(r"(ü|ue)berweis|dauerauftrag|erlagschein|zahlschein|selbstzahl|transfer")
-_METHOD = re.compile(r"zahl(ungs)? ?(art|weg|weise|methode|form)|payment (method|type)|pays by")
+_METHOD = re.compile(
+    r"zahl(ungs)? ?(art|weg|weise|methode|form)"
+    r"|payment (method|type|mode)|(method|mode|means) of payment|(pays|paid) by"
+)
 _YES = {"ja", "j", "yes", "y", "x", "1", "true", "wahr"}
 
 

@@ -102,6 +102,10 @@ class Mode(ABC):
         """Warn about members' tariffs and prices that may be mistakes."""
         return warn_about_tariffs(self.office.settings, members)
 
+    def list_unknown_plants(self, people: Sequence[Person]) -> list[Person]:
+        """Return the producers whose plant size a market needs, and does not have."""
+        return []
+
     def warn_about_duties(self, days: Sequence[date] = ()) -> list[Message]:
         """Warn about the legal duties that the stored members' plants bring.
 

@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.seats import list_awaiting_vote
 from gridpact.community.membership.keys import describe_pending_keys
-from gridpact.community.office import LEDGER, MARKET, OFFICE, node_command
+from gridpact.community.office import LEDGER, MARKET, node_command
 from gridpact.community.payments.approval_summaries import read_requests
-from gridpact.community.trading.unit_limits import lacks_limits
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.client.submission import read_peer_status, runs_by_itself
@@ -93,12 +92,7 @@ def list_overdue_work(office: Office, people: Sequence[Person]) -> list[OverdueW
         # The ledger knows members only by pseudonyms such as m1.
         return re.sub(r"\bm[0-9]+\b(?!-)", lambda match: names.get(match[0], match[0]), text)
 
-    work = [
+    return [
         OverdueWork(insert_names(what), since_s, insert_names(responsible))
         for what, since_s, responsible in report_overdue_work(office.folder)
     ]
-    for person in people:
-        if lacks_limits(office, person):
-            what = f"enter the plant's power of {person.member.name}, who cannot sell without it"
-            work.append(OverdueWork(what, 0, OFFICE))
-    return work

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from datetime import date
 
 from gridpact.community.agents import plan_site_instructions
-from gridpact.community.findings import Finding, Level
+from gridpact.community.findings import Finding
 from gridpact.community.invoicing.types import Day, Vat
 from gridpact.community.member_types import Member, Person
 from gridpact.community.membership.sites import Site
@@ -25,7 +25,7 @@ from gridpact.community.trading.market_days import list_unbilled_days, plan_day_
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
 from gridpact.community.trading.terms import format_terms
-from gridpact.community.trading.unit_limits import plan_rating, read_registered_w
+from gridpact.community.trading.unit_limits import feeds_in, plan_rating, read_registered_w
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import LAST_DATE
@@ -48,9 +48,7 @@ class Trading(Mode):
     imported_state = "complete"
 
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
-        yield from describe_market(self.office, people)
-        for finding in self.check_prices():
-            yield str(finding) if finding.level == Level.NOTE else f"! {finding}"
+        return describe_market(self.office, people)
 
     def check_prices(self, day: date = LAST_DATE) -> list[Finding]:
         return check_retail_vat(self.office.settings, day)
@@ -60,6 +58,15 @@ class Trading(Mode):
 
     def read_sites(self, people: Sequence[Person]) -> dict[str, Site]:
         return read_sites(self.office, people)
+
+    def list_unknown_plants(self, people: Sequence[Person]) -> list[Person]:
+        producers = [person for person in people if feeds_in(self.office, person)]
+        sites = self.read_sites(producers)
+        return [
+            person
+            for person in producers
+            if not (sites[person.id].plant_w or sites[person.id].is_plant_stated)
+        ]
 
     def plan_sites(self, people: Sequence[Person], entries: Sequence[TableEntry]) -> SitePlan:
         office, instructions = self.office, []

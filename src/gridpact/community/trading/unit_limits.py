@@ -50,7 +50,7 @@ def read_registered_w(office: Office, member_id: str) -> int | None:
 
 def lacks_limits(office: Office, person: Person) -> bool:
     """Return whether a member feeds in, but cannot sell because its plant's power is unknown."""
-    if office.market.mechanism != "bilateral" or not _feeds_in(office, person):
+    if office.market.mechanism != "bilateral" or not feeds_in(office, person):
         return False
     is_unknown = read_rating(office, person.id).plant_w is None
     return is_unknown and not read_power_range(office.view, person.id, Side.OFFER).max_w
@@ -80,7 +80,7 @@ def plan_rating(office: Office, person: Person, site: Site) -> Iterator[Task | M
 def plan_unit_limits(office: Office, person: Person, plant_w: int) -> Iterator[Task]:
     """Yield the registration of a plant's new power on a ledger whose rules have no ratings."""
     # An empty cell keeps the registered power, so a table without the column stops nobody.
-    if _has_ratings(office) or (not plant_w and _feeds_in(office, person)):
+    if _has_ratings(office) or (not plant_w and feeds_in(office, person)):
         return
     if read_registered_w(office, person.id) not in {None, plant_w}:
         limits, what = UnitLimits(0, plant_w, 0, 0, PERMILLE), f"power of {person.member.name}"
@@ -89,11 +89,11 @@ def plan_unit_limits(office: Office, person: Person, plant_w: int) -> Iterator[T
 
 def _choose_rating(office: Office, person: Person, site: Site) -> Rating:
     """Return the power to register. An empty cell keeps the power that was stated before."""
-    known, feeds_in = read_rating(office, person.id), _feeds_in(office, person)
+    known, is_producer = read_rating(office, person.id), feeds_in(office, person)
     battery_w = known.battery_w if site.battery_w is None else site.battery_w
-    kept_w = (known.plant_w or None) if feeds_in else None
+    kept_w = (known.plant_w or None) if is_producer else None
     plant_w = site.plant_w if site.is_plant_stated else kept_w
-    is_plant_unknown = plant_w is None and (feeds_in or site.plant_w > 0)
+    is_plant_unknown = plant_w is None and (is_producer or site.plant_w > 0)
     # Where the market schedules batteries, members name them in instructions of their own.
     is_battery_unknown = battery_w is None and has_schedule(office.market.mechanism)
     if is_plant_unknown or is_battery_unknown:
@@ -107,6 +107,7 @@ def _has_ratings(office: Office) -> bool:
     return office.rules_version >= RATING_SINCE or not is_shared
 
 
-def _feeds_in(office: Office, person: Person) -> bool:
+def feeds_in(office: Office, person: Person) -> bool:
+    """Return whether a member has a metering point that feeds in, today or later."""
     today = datetime.fromtimestamp(office.now_s(), office.settings.zone).date()
     return any(holding.gives and holding.last_day >= today for holding in person.member.holdings)

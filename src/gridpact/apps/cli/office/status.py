@@ -6,25 +6,44 @@ from typing import TYPE_CHECKING
 
 import typer
 
-from gridpact.apps.cli.office.commands import (
-    Folder,
-    open_office,
-)
+from gridpact.apps.cli.office.commands import Folder
+from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.options import Json
 from gridpact.community import clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from gridpact.community.office import Office
+    from gridpact.community.views.snapshot import Snapshot
 
 
-def status(folder: Folder) -> None:
-    """List missing readings, overdue market work, held inbox files and unpaid documents.
+def status(command: typer.Context, folder: Folder, as_json: Json = False) -> None:
+    """List open questions, missing readings, overdue market work, held files and unpaid documents.
 
     Example: `gridpact community status sonnfeld`
     """
+    from gridpact.community.views.office_copy import describe_copy, read_status
+    from gridpact.community.views.questions import list_questions
+    from gridpact.community.views.snapshot import CommunitySource
+    from gridpact.core.text.amounts import counted
+
+    output, snapshot = JsonOutput(command, as_json), CommunitySource(folder).read()
+    office, questions = snapshot.office, []
+    typer.echo(f"{office.settings.name}: {counted(len(snapshot.members), 'member')}")
+    if (copy := read_status(folder)) is not None and copy.is_retired:
+        # All other advice would be for an office that must do nothing any more.
+        typer.echo("\n".join(describe_copy(folder)))
+    else:
+        _print_state(snapshot)
+        # The questions come last, where a long list of open amounts cannot hide them.
+        for question in (questions := list_questions(office)):
+            typer.echo(f"! {question.finding}")
+    output.print(questions=[{"id": q.id, "finding": q.finding.to_json()} for q in questions])
+
+
+def _print_state(snapshot: Snapshot) -> None:
     from gridpact.community.mailbox.state import check_mailbox, read_state
-    from gridpact.community.membership.directory import read_people
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.office import command_line
@@ -45,19 +64,12 @@ def status(folder: Folder) -> None:
     from gridpact.core.text.amounts import counted
     from gridpact.operations.separation import find_exposure
 
-    office = open_office(folder)
-    days = office.open_days()
-    people = read_people(folder)
-    members = [person for person in people if not person.is_forgotten]
-    typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
-    if (copy := read_status(folder)) is not None and copy.is_retired:
-        # All other advice would be for an office that must do nothing any more.
-        typer.echo("\n".join(describe_copy(folder)))
-        return
+    office, people, members = snapshot.office, list(snapshot.people.values()), snapshot.members
+    folder, days = office.folder, office.open_days()
     if not read_restore(folder).is_confirmed:
         confirm = command_line("confirm-restore", folder)
         typer.echo(f"! This folder is a backup, and issues nothing until you run `{confirm}`.")
-        if copy is not None:
+        if read_status(folder) is not None:
             typer.echo("! The partners' copy is normally newer; see `gridpact manual office-loss`.")
     for finding in check_records(office):
         typer.echo(f"! {finding}")

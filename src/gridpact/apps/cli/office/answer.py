@@ -1,0 +1,59 @@
+"""`community answer`: the answer to one of the questions that `status` lists."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Passphrase
+from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.options import Json
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.community.actions.types import Action
+
+
+def answer(
+    command: typer.Context,
+    folder: Folder,
+    question: Annotated[str, typer.Argument(help="Id of the question, as `status` prints it.")],
+    reply: Annotated[
+        str, typer.Argument(metavar="ANSWER", help="One of the question's answers, such as leave.")
+    ],
+    passphrase_file: Passphrase = None,
+    dry_run: DryRun = False,
+    strict: Strict = False,
+    as_json: Json = False,
+) -> None:
+    """Answer a question that `status` lists. It returns only if its values change.
+
+    Example: `gridpact community answer sonnfeld tariff:Social leave`
+    """
+    output = JsonOutput(command, as_json)
+    action = _choose_action(question, reply)
+    runner = Runner(command, folder, passphrase_file, strict=strict)
+    # A dry run must not even complete an interrupted command.
+    plan = action.plan(runner.office, runner.session.today) if dry_run else runner.plan(action)
+    runner.report(plan.findings)
+    if dry_run:
+        runner.check_strict(plan)
+        typer.echo(f"{question} can be answered with {reply}\n{DRY_RUN}")
+    else:
+        outcome = runner.apply(action, plan)
+        runner.report(outcome.findings)
+        typer.echo(str(outcome.summary))
+    findings = runner.encode_findings()
+    output.print(dry_run=dry_run, question=question, answer=reply, findings=findings)
+
+
+def _choose_action(question: str, reply: str) -> Action[Any, Any]:
+    """Return the action that gives an answer."""
+    from gridpact.community.actions.questions import LeaveAsItIs
+    from gridpact.community.database.answers import LEAVE
+
+    if reply != LEAVE:
+        raise InputError([Problem(question, f"{reply!r} is no answer to this; write {LEAVE}")])
+    return LeaveAsItIs(question)

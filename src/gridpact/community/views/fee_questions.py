@@ -1,0 +1,67 @@
+"""The question about a one-off fee whose date was moved after it had been billed."""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.findings import Finding, Level
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.periods.agreed_fees import get_billed_fees
+from gridpact.community.periods.series import Series
+from gridpact.community.question_types import Question
+from gridpact.community.tariffs.fees import charge_fees
+from gridpact.core.text.translation import Message, Plain
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.office import Office
+    from gridpact.community.periods.facts import BillingFacts
+    from gridpact.community.tariffs.fees import Fee
+
+
+def ask_about_fees(office: Office) -> Iterator[Question]:
+    """Yield a question for each fee that its new date makes look due, but that nobody pays twice.
+
+    This happens when last year's membership fee is moved on by a year.
+    """
+    fees = {key: fee for key, fee in get_billed_fees(office).others.items() if fee.per == "once"}
+    if not fees:
+        return
+    facts = get_mode(office).read_facts()
+    for key, fee in fees.items():
+        if not (billed_days := _list_other_days(facts, key, fee)):
+            continue
+        day = min(fee.amount)
+        text = Message(
+            "The fee “{fee}” was billed for {billed}, and now has the date {day}. Members who "
+            "were billed do not pay it again. To bill it again, set the date in [fees.{key}] back "
+            "to {billed}, and add a copy named [fees.{new_key}] with the date {day}.",
+            fee=fee.text,
+            billed=Plain(max(billed_days)),
+            day=Plain(day),
+            key=key,
+            new_key=_choose_key(facts, key, day),
+        )
+        finding = Finding("one_off_fee_moved", Level.CONFIRM, text)
+        yield Question(f"fee:{key}", finding, day.isoformat(), first_day=day)
+
+
+def _list_other_days(facts: BillingFacts, key: str, fee: Fee) -> set[date]:
+    """Return the other days for which a fee is billed to members who take part on its day."""
+    days: set[date] = set()
+    for member, person in facts.people.items():
+        if any(charge_fees(person.member, {key: fee}, [date.max], ())):
+            billed_milli = Counter[date]()
+            for item in facts.lines.get(Series(member, "invoice"), ()):
+                if item.is_valid and item.line.one_off_fee == key:
+                    billed_milli[item.first_day] += item.line.quantity_milli
+            days.update(+billed_milli)  # A correction may have taken the fee back.
+    return days - {min(fee.amount)}
+
+
+def _choose_key(facts: BillingFacts, key: str, day: date) -> str:
+    """Return a key for the copy of a fee."""
+    return f"{key}-{day}" if f"{key}-{day.year}" in facts.fees.others else f"{key}-{day.year}"

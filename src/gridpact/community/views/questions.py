@@ -1,0 +1,118 @@
+"""The office's open questions, from all sources, and their place among an action's findings."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.answers import LEAVE, read_answers
+from gridpact.community.findings import Finding, Level
+from gridpact.community.membership.directory import read_people
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import command_line
+from gridpact.community.question_types import Question
+from gridpact.community.views.fee_questions import ask_about_fees
+from gridpact.community.views.member_questions import (
+    ask_about_columns,
+    ask_about_plants,
+    ask_about_terms,
+)
+from gridpact.community.views.timeline_questions import list_timeline_questions
+from gridpact.core.text.translation import join_messages, verbatim
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+    from datetime import date
+
+    from gridpact.community.office import Office
+
+_LASTING = {"retail_without_vat": "retail-vat", "supplier_duties": "supplier-duties"}
+"""The id of the question for each warning that actions give themselves, by its code.
+
+An answer covers the warning with any values, as the setting `acknowledged` does.
+"""
+
+
+def list_questions(office: Office) -> list[Question]:
+    """Return all open questions."""
+    return [*list_timeline_questions(office), *list_plain_questions(office)]
+
+
+def list_plain_questions(office: Office) -> list[Question]:
+    """Return the open questions whose only answer is `leave`, unless their cause is removed."""
+    people = [person for person in read_people(office.folder) if not person.is_forgotten]
+    questions = (
+        *ask_about_terms(office, [person.member for person in people]),
+        *ask_about_columns(office),
+        *ask_about_fees(office),
+        *ask_about_plants(office, people),
+        *_ask_about_lasting_warnings(office),
+    )
+    return select_open(office, questions)
+
+
+def select_open(office: Office, questions: Iterable[Question]) -> list[Question]:
+    """Return the questions that nobody has answered, each ending with the command for that."""
+    return [_add_command(office, item) for item in questions if not is_answered(office, item)]
+
+
+def is_answered(office: Office, question: Question) -> bool:
+    """Return whether somebody has chosen to leave a question's present values as they are."""
+    answer = read_answers(office.folder).get(question.id)
+    return answer is not None and (answer.answer, answer.value) == (LEAVE, question.value)
+
+
+def check_questions(office: Office, period: str) -> list[Finding]:
+    """Return the findings of the open questions that can change a period's documents."""
+    last_day = office.settings.days_of(period)[1]
+    # The other plain questions change no document, and some are slow to find.
+    members = [person.member for person in read_people(office.folder) if not person.is_forgotten]
+    plain = (*ask_about_terms(office, members), *ask_about_columns(office), *ask_about_fees(office))
+    return [
+        question.finding
+        for question in (*list_timeline_questions(office), *select_open(office, plain))
+        if question.changes_documents and question.first_day <= last_day
+    ]
+
+
+def apply_answers(office: Office, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Leave out the lasting warnings that were answered, and say how to answer the others."""
+    for finding in findings:
+        if finding.code in _LASTING and finding.level is not Level.NOTE:
+            question = Question(_LASTING[finding.code], finding)
+            yield from (item.finding for item in select_open(office, [question]))
+        else:
+            yield finding
+
+
+def _ask_about_lasting_warnings(office: Office) -> Iterator[Question]:
+    mode = get_mode(office)
+    for finding in mode.check_prices():
+        if finding.level is not Level.NOTE:
+            yield Question(_LASTING[finding.code], finding, changes_documents=False)
+    code = "supplier_duties"
+    # Without an answer, this takes a pass over the producers' readings.
+    if code in office.settings.acknowledged or _LASTING[code] in read_answers(office.folder):
+        return
+    if texts := mode.warn_about_duties(_list_recent_days(office)) or mode.warn_about_duties():
+        # An organiser's market has a paragraph for each seller, which its own page lists.
+        text = join_messages(" ", *texts[:2], "…" if texts[2:] else "")
+        finding = Finding("supplier_duties", Level.WARNING, text)
+        yield Question(_LASTING[code], finding, changes_documents=False)
+
+
+def _list_recent_days(office: Office) -> list[date]:
+    """Return the days with readings from the start of the last invoiced period on."""
+    starts = [office.settings.days_of(name)[0] for name in office.issued_periods()]
+    first_day = max(starts, default=None)
+    return [day for day in office.entries.list_days("energy") if not first_day or day >= first_day]
+
+
+def _add_command(office: Office, question: Question) -> Question:
+    command, text = (
+        command_line("answer", office.folder, question.id, LEAVE),
+        question.finding.message,
+    )
+    advice = verbatim(f"To leave it as it is, run `{command}`.")
+    message = join_messages(" ", text, advice).in_browser(text)
+    return replace(question, finding=replace(question.finding, message=message))
