@@ -57,6 +57,7 @@ from gridpact.operations.view import LedgerView
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from gridpact.community.tariffs.steps import TariffSteps
     from gridpact.ledger.kernel import Entry
 
 SETTINGS, KEY, LEDGER = "community.toml", "office-key.json", "ledger"
@@ -171,6 +172,8 @@ class Office:
     is_ledger_behind: bool = False
     """Whether bank entries were just booked, but the ledger's node could not commit them."""
     _entries: LedgerState | None = None
+    planned_tariffs: Mapping[str, TariffSteps] | None = None
+    """In a copy for planning, the tariffs that replace the billed ones."""
 
     @classmethod
     def open(
@@ -229,6 +232,12 @@ class Office:
         """Return a copy for planning, whose ledger seems to have other entries."""
         office = copy(self)
         office._entries = LedgerState(entries, self._entries)  # noqa: SLF001 - a copy of this class
+        return office
+
+    def with_tariffs(self, tariffs: Mapping[str, TariffSteps]) -> Office:
+        """Return a copy for planning, which bills other tariffs."""
+        office = copy(self)
+        office.planned_tariffs = tariffs
         return office
 
     def follow_trading(self, header_time_s: int) -> Office:

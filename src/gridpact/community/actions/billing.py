@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.actions.accepted_timeline import accept_corrected_values, list_adopted_facts
 from gridpact.community.actions.correction_checks import (
     check_corrected_drafts,
     check_missing_replacements,
@@ -17,7 +18,7 @@ from gridpact.community.actions.issuance.cancellation import (
     plan_cancellation,
 )
 from gridpact.community.actions.issuance.close import close, preview
-from gridpact.community.actions.issuance.issue import plan_issue
+from gridpact.community.actions.issuance.issue import plan_issue, require_unused_numbers
 from gridpact.community.actions.issuance.period_facts import check_facts
 from gridpact.community.actions.issuance.receivables import (
     check_cancelled_account,
@@ -86,6 +87,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
     def plan(self, office: Office, today: date) -> Plan[list[ClosedBill]]:
         """Draft the documents."""
         bills = preview(office, self.period, today, self.issue_date)
+        require_unused_numbers(office, bills)
         documents = [document for bill in bills for document in bill.documents]
         findings = [
             *apply_answers(office, self._check(office, documents)),
@@ -108,11 +110,13 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         """Issue the documents."""
         office = session.office
         before = {path.name for path in (office.folder / DOCUMENTS / self.period).glob("*.pdf")}
+        adopted = list_adopted_facts(office, self.period) if preview else []
         paths = close(
             *(office, self.period, session.key, session.today, session.progress),
             issue_date=self.issue_date,
             drafted=preview,
         )
+        accept_corrected_values(office, self.period, adopted, session.author, session.today)
         new = [path.stem for path in paths if path.name not in before]
         summary = Message("{count} document issued.", "{count} documents issued.", count=len(new))
         advice = Message(

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from secrets import token_hex
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.accepted_timeline import record_timeline
 from gridpact.community.actions.backups.copier import (
     detect_older_records,
     rename_free_files,
@@ -180,6 +181,8 @@ def apply_plan(
         ),
     )
     session.author = request.author
+    # The values before the change show later whether it came with a date.
+    upgrade_notes = record_timeline(session.office, session.today)
     before, session.office.is_ledger_behind = _read_versions(session), False
     try:
         outcome = action.apply(session, plan.preview)
@@ -195,6 +198,8 @@ def apply_plan(
         with suppress(StoreError):  # The first error explains a full disk better.
             finish_request(folder, number, None, findings)
         raise
+    record_timeline(session.office, session.today)
+    outcome = replace(outcome, findings=[*outcome.findings, *upgrade_notes])
     if warnings := [w for w in check_ledger_behind(session.office) if w not in outcome.findings]:
         outcome = replace(outcome, findings=[*outcome.findings, *warnings])
     if outcome.is_idle:

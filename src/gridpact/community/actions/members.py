@@ -23,9 +23,12 @@ from gridpact.community.actions.types import (
     compute_digest,
 )
 from gridpact.community.banking.sepa_rules import explain_reused_reference
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_application, set_accepting
+from gridpact.community.membership.changes import describe_billing
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.fields import LABELS, Fields, format_member
 from gridpact.community.membership.keys import key_changes
@@ -33,7 +36,10 @@ from gridpact.community.membership.mandates import read_debited_mandates, reuses
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.change_requests import check_reverted_requests
 from gridpact.community.views.erasure import describe_erasures
+from gridpact.community.views.member_questions import ask_about_column, ask_about_terms
 from gridpact.community.views.office_copy import list_unerased_folders
+from gridpact.community.views.questions import apply_answers, is_answered, select_open
+from gridpact.community.views.timeline_questions import list_first_day_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 
@@ -69,6 +75,10 @@ class ImportMembers(Action[Update, None]):
     def plan(self, office: Office, today: date) -> Plan[Update]:
         """Compare the table with the stored members."""
         update = update_of(office, self.table, self.columns)
+        doubts = [
+            q for q in update.questions if not is_answered(office, ask_about_column(office, q))
+        ]
+        update = update._replace(questions=doubts)
         version = compute_version(office, read_people(office.folder))
         digest = compute_digest((version, update.joined, update.changed))
         reverted = check_reverted_requests(office, update.people)
@@ -78,11 +88,16 @@ class ImportMembers(Action[Update, None]):
             if key_changes(office, [person])
         )
         keys = list_findings("key_change_continued", Level.NOTE, texts)
-        return Plan(update, [*reverted, *_check_update(office, update), *keys], digest)
+        findings = [*reverted, *_check_table(office, update), *_check_update(office, update), *keys]
+        return Plan(update, findings, digest)
 
     def apply(self, session: Session, preview: Update) -> ActionOutcome[None]:
         """Store the members."""
         apply_update(session.office, preview, session.key)
+        if preview.mapping:
+            with write_database(session.office.folder) as db:
+                fields = {item.column: item.field for item in preview.questions}
+                save_doubtful_columns(db, preview.mapping.header, fields)
         summary = Message(
             "The member table was imported: {joined} new, {changed} changed.",
             joined=len(preview.joined),
@@ -93,7 +108,9 @@ class ImportMembers(Action[Update, None]):
         mode = get_mode(session.office)
         level = session.office.settings.get_warning_level("supplier_duties")
         duties = list_findings("supplier_duties", level, mode.warn_about_duties())
-        return ActionOutcome(None, summary, [*duties, *mode.check_prices()])
+        undated = (item.finding for item in list_first_day_questions(session.office))
+        lasting = apply_answers(session.office, [*duties, *mode.check_prices()])
+        return ActionOutcome(None, summary, [*undated, *lasting])
 
 
 @dataclass(frozen=True)
@@ -244,6 +261,21 @@ def _read_fields(office: Office, member_id: str) -> Fields:
         if people
         else {}
     )
+
+
+def _check_table(office: Office, update: Update) -> list[Finding]:
+    """Return the findings that every import of the same table would repeat."""
+    members = [person.member for person in update.people if not person.is_forgotten]
+    questions = select_open(office, ask_about_terms(office, members))
+    notes = list(describe_billing(office.settings, members))
+    if update.unused:  # Those that may matter are `column_doubtful` too.
+        notes.append(
+            Message("columns that are not used: {columns}", columns=", ".join(update.unused))
+        )
+    return [
+        *list_findings("member_remark", Level.NOTE, notes),
+        *list_findings("member_remark", Level.WARNING, (q.finding.message for q in questions)),
+    ]
 
 
 def _check_update(office: Office, update: Update) -> list[Finding]:

@@ -14,8 +14,8 @@ from gridpact.community.actions.registration.editing import plan_refresh
 from gridpact.community.actions.registration.update import apply_update
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.periods.ended_own_prices import warn_about_ended_prices
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.settlement import plan_settlement, repriced_days
@@ -118,8 +118,7 @@ def save_settings(
     The caller holds the folder's lock. Returns the number of days that were settled again.
 
     Raises:
-        InputError: as `check_settings`, a tariff would change invoiced days, or days would be
-            settled while a close is interrupted.
+        InputError: as `check_settings`, or days would be settled while a close is interrupted.
     """
     office.finish(key)
     old, office.settings = office.settings, check_settings(office, new).settings
@@ -127,10 +126,6 @@ def save_settings(
     # Tariffs and certificates take effect through the members' registration on the ledger.
     if (old.tariffs, old.certificates) != (office.settings.tariffs, office.settings.certificates):
         update = plan_refresh(office)
-        ended = list(warn_about_ended_prices(office, update.people))
-        if update.changes or ended:
-            message = Message("This would change invoiced days. Give the price a later first day.")
-            raise InputError([Problem("tariffs", message)])
     people, shared = read_people(office.folder), []
     if old.sharing_from != office.settings.sharing_from:
         shared = list(filter(office.is_shared, unsettled_days(office)))
@@ -145,3 +140,18 @@ def save_settings(
     tasks = plan_settlement(office, people, [*shared, *repriced_days(office)], aligned).tasks
     office.write([*plan_reports(aligned), *tasks], key, progress)
     return len(tasks) + (update.settled_days if update else 0)
+
+
+def has_outdated_days(office: Office) -> bool:
+    """Return whether prices or tariffs that were edited by hand have not reached the ledger."""
+    return bool(repriced_days(office) or plan_enrolment(office, read_people(office.folder)))
+
+
+def settle_outdated_days(
+    office: Office, key: SigningKey, progress: Callable[[int, int], None]
+) -> None:
+    """Bring edited tariffs to the ledger, and settle the unbilled days that get another price."""
+    people = read_people(office.folder)
+    if plan_enrolment(office, people):
+        apply_update(office, plan_refresh(office), key)
+    office.write(plan_settlement(office, people, repriced_days(office), {}).tasks, key, progress)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.database.cache import cache_query
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from sqlite3 import Connection
+    from sqlite3 import Connection, Row
 
 
 class ManualRow(NamedTuple):
@@ -23,26 +24,24 @@ class ManualRow(NamedTuple):
     period: str
     """The invoiced period that the row concerns, if any."""
     has_vat: bool
+    days: tuple[date, date] | None = None
+    """The first and last of the ended days whose energy it corrects; None if a person added it."""
 
     @property
     def content(self) -> ManualRow:
         """The row without its id, which a restored office can give to another row."""
-        return self._replace(id=0)
+        return self._replace(id=0, days=None)  # A document's line does not tell the days either.
 
 
 @cache_query
 def read_manual_rows(db: Connection) -> list[ManualRow]:
     """Return all rows, invoiced or not, in the order in which they were added."""
-    rows = db.execute("SELECT * FROM manual_rows ORDER BY id")
-    return [ManualRow(*row)._replace(has_vat=bool(row["has_vat"])) for row in rows]
+    return list(map(_read_row, db.execute("SELECT * FROM manual_rows ORDER BY id")))
 
 
 def insert_manual_row(db: Connection, row: ManualRow) -> int:
     """Store a row under a new id, and return that."""
-    return (
-        db.execute("INSERT INTO manual_rows VALUES (NULL, ?, ?, ?, ?, ?, ?)", row[1:]).lastrowid
-        or 0
-    )
+    return _store_row(db, None, row)
 
 
 def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:
@@ -51,8 +50,8 @@ def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:
     for row in rows:
         # Another row may have got this id since the restore.
         if stored := db.execute("SELECT * FROM manual_rows WHERE id = ?", (row.id,)).fetchone():
-            displaced.append(ManualRow(*stored))
-        db.execute("INSERT OR REPLACE INTO manual_rows VALUES (?, ?, ?, ?, ?, ?, ?)", row)
+            displaced.append(_read_row(stored))
+        _store_row(db, row.id, row)
     for row in displaced:
         insert_manual_row(db, row)
 
@@ -61,3 +60,15 @@ def delete_manual_rows(db: Connection, member: str, row_id: int | None = None) -
     """Delete one of a member's rows, or all of them."""
     query = "DELETE FROM manual_rows WHERE member_id = ? AND id = coalesce(?, id)"
     db.execute(query, (member, row_id))
+
+
+def _read_row(row: Row) -> ManualRow:
+    *values, has_vat, first_day, last_day = row
+    days = (date.fromisoformat(first_day), date.fromisoformat(last_day)) if first_day else None
+    return ManualRow._make([*values, bool(has_vat), days])
+
+
+def _store_row(db: Connection, row_id: int | None, row: ManualRow) -> int:
+    values = row_id, *row[1:-1], *(map(str, row.days) if row.days else (None, None))
+    query = "INSERT OR REPLACE INTO manual_rows VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
+    return db.execute(query, values).lastrowid or 0

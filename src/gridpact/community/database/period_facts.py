@@ -13,6 +13,7 @@ import msgspec
 
 from gridpact.community.database.cache import cache_query
 from gridpact.community.tariffs.fees import Fee
+from gridpact.ledger.days.types import TimedPrices
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
 
 PRICES, FEES, VAT = "prices", "fees", "vat"
 """The names of facts. A member's VAT status is `vat:` followed by its id."""
+TARIFF, MEMBER = "tariff:", "member:"
+"""The prefixes of a tariff's name, and of the id of a member whose ended days have changed."""
 
 
 class FeeSchedule(msgspec.Struct, frozen=True):
@@ -60,6 +63,8 @@ class PeriodFacts(msgspec.Struct, frozen=True):
     """The community's earlier VAT statuses, by the day on which a correction replaced them."""
     closed_on: date | None = None
     """The day of the close or of its latest replacement, whatever date the documents have."""
+    ended_prices: dict[date, tuple[int, int, TimedPrices | None]] = {}
+    """The common prices of the days that were corrected after they had ended on the ledger."""
 
     def get_own_status(self, day: date) -> str | dict[date, str]:
         """Return the community's VAT status in this period, as it was recorded on a day."""

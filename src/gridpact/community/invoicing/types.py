@@ -88,6 +88,8 @@ class Adjustment:
     """The period that the line corrects; empty for a manual row that corrects none."""
     is_untaxed: bool = False
     """Whether a manual row is outside VAT, whatever the seller's status is."""
+    is_energy: bool | UnsetType = UNSET
+    """Set if a manual row corrects the energy of days that have ended."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -149,7 +151,8 @@ class Line:
     def is_supply(self) -> bool:
         """Whether the line is part of the price of energy, as a premium for certificates is."""
         if self.adjustment:
-            return (self.adjustment.kind, self.adjustment.key) == ("vat", "supply")
+            mark = self.adjustment
+            return bool(mark.is_energy) or (mark.kind, mark.key) == ("vat", "supply")
         return self.type in ("energy", "certificates", "allowances", "grid-energy")
 
     @property
@@ -286,6 +289,23 @@ class Document:
     """The QR-IBAN of the payee's account, if the QR-bill names it in place of the IBAN."""
     write_off_reductions: tuple[WriteOffReduction, ...] | UnsetType = UNSET
     """The corrections within the total that move no money. A cancellation reverses them."""
+    layout: Literal[2] | UnsetType = UNSET
+    """Set if corrections are shown as sums, and each row with its VAT rate if there are several."""
+    correction_reasons: tuple[str, ...] | UnsetType = UNSET
+    """The office's own words on why earlier periods are corrected."""
+    earlier_cents: int | UnsetType = UNSET
+    """The member's arrears at the issue, or its credit if negative. No amount here includes it."""
+
+    def is_correction(self, line: Line) -> bool:
+        """Return whether a line changes what an earlier document has billed."""
+        if line.adjustment:
+            return bool(line.adjustment.period)
+        return line.is_on_ledger and (line.first_day or self.first_day) < self.first_day
+
+    @property
+    def has_several_rates(self) -> bool:
+        """Whether the lines differ in their VAT rate."""
+        return len({line.vat.rate_permille for line in self.lines}) > 1
 
     @property
     def sign(self) -> int:

@@ -4,19 +4,17 @@ from __future__ import annotations
 
 from collections import defaultdict
 from datetime import date
-from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.terms import split_by_price
-from gridpact.community.office import SETTINGS
+from gridpact.community.membership.vat_statuses import format_statuses
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from gridpact.community.member_types import Holding, Member, Person
     from gridpact.community.office import Office
@@ -57,6 +55,8 @@ def describe_differences(before: Member, after: Member) -> str:
     old_details = _list_details(before)
     if labels := [key for key, value in _list_details(after).items() if value != old_details[key]]:
         parts.append(f"other {', '.join(labels)}")
+    if after.vat_steps and after.vat_steps != before.vat_steps:
+        parts.append(format_statuses(after, {}))  # The rows may imply a day that nobody meant.
     return "".join(f"; {part}" for part in parts)
 
 
@@ -72,7 +72,7 @@ def _list_details(member: Member) -> dict[str, object]:
         "member number": member.party.id,
         "account holder": member.account_holder,
         "mandate": (member.mandate, member.mandate_last_used),
-        "VAT status": member.vat,
+        "VAT status": member.vat_timeline,
         "plant": member.plant_w,
         "household status": member.is_household,
     }
@@ -94,17 +94,21 @@ def _describe_terms(holding: Holding) -> dict[str, object]:
 
 
 def warn_about_past_days(
-    office: Office, before: Mapping[str, Member], people: Sequence[Person]
+    office: Office, before: Mapping[str, Member], people: Sequence[Person], asked: Collection[str]
 ) -> Iterator[Message]:
-    """Warn about changes to members' metering points that cannot be applied to past days."""
+    """Warn about changes to members' metering points that cannot be applied to past days.
+
+    Args:
+        asked: the ids of the members whose ended days a question covers.
+    """
     final_days = list_ended_days(office)
     open_days = office.open_days()
     for person in people:
         old, new = before[person.id].holdings if person.id in before else (), person.member.holdings
-        if old == new:
+        if old == new or person.id in asked:
             continue
         if days := [day for day in final_days if _list_terms(old, day) != _list_terms(new, day)]:
-            yield describe_unapplied_change(person.member.name, days)
+            yield _describe_unapplied_change(person.member.name, days)
     directions = defaultdict(list)
     for member in before.values():
         for holding in member.holdings:
@@ -123,7 +127,7 @@ def warn_about_past_days(
                 )
 
 
-def describe_unapplied_change(name: str, days: Sequence[date]) -> Message:
+def _describe_unapplied_change(name: str, days: Sequence[date]) -> Message:
     """Say that a member's change misses ended days, and how to bill the difference."""
     text = Message(
         "The change to {name} is not applied to the days from {first} to {last}, because "
@@ -147,62 +151,17 @@ def _list_terms(holdings: Sequence[Holding], day: date) -> set[tuple[object, ...
     }
 
 
-def warn_about_billing(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
-    """Describe how members pay."""
+def describe_billing(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
+    """Say how many members are debited, and which tariffs are spare. Neither is a mistake."""
     debited = [member for member in members if member.mandate]
     if debited and not settings.general_profile.sepa:
         yield Message("mandates are not used: in this country, all members pay by transfer")
-    elif debited and not settings.sender.creditor_id:
-        yield Message(
-            "no direct debits: {file} has no creditor_id, so all members pay by transfer",
-            file=SETTINGS,
-        )
-    elif debited:
+    elif debited and settings.sender.creditor_id:
         yield Message(
             "{debited} of {members} members pay by direct debit",
             debited=Plain(len(debited)),
             members=Plain(len(members)),
         )
-
-
-def warn_about_tariffs(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
-    """Warn about tariffs and own prices that may be mistakes."""
-    tariffs = {holding.tariff for member in members for holding in member.holdings} - {""}
-    if unpriced := sorted(tariffs - settings.tariffs.keys()):
-        yield Message(
-            "tariffs billed at the common price, because {file} has no price for them: {tariffs}",
-            file=SETTINGS,
-            tariffs=", ".join(unpriced),
-        )
-    if unknown := sorted(settings.tariffs.keys() - tariffs):
-        yield Message("tariffs that no member has: {tariffs}", tariffs=", ".join(unknown))
-    yield from _warn_below_cost(settings, members)
-
-
-def _warn_below_cost(settings: Settings, members: Sequence[Member]) -> Iterator[Message]:
-    """Name consumers who pay less for shared energy than a producer gets for it."""
-
-    def get_latest_price(holding: Holding, common: int) -> int:
-        return [common, *(price for _, price in split_by_price(holding, settings))][-1]
-
-    holdings = [(member, holding) for member in members for holding in member.holdings]
-    shared, delivered = settings.prices.on(LAST_DATE)
-    highest = max(
-        (get_latest_price(holding, delivered) for _, holding in holdings if holding.gives),
-        default=0,
-    )
-    low = {
-        Message(
-            "{payer} pays {price}",
-            payer=holding.tariff or member.name,
-            price=Decimal(cents_text(paid)),
-        )
-        for member, holding in holdings
-        if holding.takes and (paid := get_latest_price(holding, shared)) < highest
-    }
-    if low:
-        yield Message(
-            "{payers} ct/kWh, while others get up to {price}: the community pays the difference",
-            payers=join_messages("; ", *sorted(low, key=str)),
-            price=Decimal(cents_text(highest)),
-        )
+    tariffs = {holding.tariff for member in members for holding in member.holdings}
+    if spare := sorted(settings.tariffs.keys() - tariffs):
+        yield Message("tariffs that no member has: {tariffs}", tariffs=", ".join(spare))

@@ -9,17 +9,18 @@ from datetime import timedelta
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
+from gridpact.community.membership.timeline import get_tariffs
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.energy.tables.calendar import LAST_DATE
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.ledger.days.types import Membership, Participation, PointPrice, Share, midnight_s
 from gridpact.markets.sharing.rules import ALWAYS_S
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from gridpact.community.member_types import Holding, Person
     from gridpact.community.office import Office
-    from gridpact.community.settings import Settings
+    from gridpact.community.tariffs.steps import TariffSteps
 
 POINT_LETTERS = 48
 
@@ -50,6 +51,7 @@ def terms_of(person: Person, office: Office) -> Membership:
         return ledger_point_id(office, holding.point), since_s, last
 
     holdings = person.member.holdings
+    tariffs = get_tariffs(office) if any(holding.tariff for holding in holdings) else {}
     return Membership(
         [Participation(*span(holding), holding.percent, QUANTITY_MAX) for holding in holdings],
         [
@@ -61,19 +63,30 @@ def terms_of(person: Person, office: Office) -> Membership:
         [
             PointPrice(*span(part), price)
             for holding in holdings
-            for part, price in split_by_price(holding, office.settings)
+            for part, price in split_by_price(holding, tariffs)
         ],
     )
 
 
-def split_by_price(holding: Holding, settings: Settings) -> Iterator[tuple[Holding, int]]:
-    """Yield the spans of days in which a metering point has the same price."""
+def split_by_tariff(holding: Holding, tariffs: Mapping[str, TariffSteps]) -> Iterator[Holding]:
+    """Divide a holding where its tariff changes. Each part has that price as its own."""
     if holding.price_micro_per_kwh is not None:
-        yield holding, holding.price_micro_per_kwh
+        yield holding
         return
-    steps = settings.tariff(holding.tariff)
+    steps = [(FIRST_DATE, None), *tariffs.get(holding.tariff, ())]
     ends = [day - timedelta(days=1) for day, _ in steps[1:]]
-    for (since, price), until in zip(steps, [*ends, LAST_DATE], strict=False):
+    for (since, price), until in zip(steps, [*ends, LAST_DATE], strict=True):
         first_day, last_day = max(since, holding.first_day), min(until, holding.last_day)
         if first_day <= last_day:
-            yield replace(holding, first_day=first_day, last_day=last_day), price
+            yield replace(
+                holding, first_day=first_day, last_day=last_day, price_micro_per_kwh=price
+            )
+
+
+def split_by_price(
+    holding: Holding, tariffs: Mapping[str, TariffSteps]
+) -> Iterator[tuple[Holding, int]]:
+    """Yield the spans of days in which a metering point has the same price, but not the common."""
+    for part in split_by_tariff(holding, tariffs):
+        if part.price_micro_per_kwh is not None:
+            yield part, part.price_micro_per_kwh

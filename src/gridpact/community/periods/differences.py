@@ -6,28 +6,41 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.period_facts import (
     FEES,
+    MEMBER,
     PRICES,
+    TARIFF,
     VAT,
     CancelledState,
     FeeSchedule,
     PeriodFacts,
 )
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.timeline import get_tariffs
+from gridpact.community.periods.ended_holdings import (
+    compare_holdings,
+    list_priced_ended_days,
+    select_held,
+)
 from gridpact.community.periods.series import Series, classify_vat
 from gridpact.community.readings.day_prices import (
+    DayPrices,
     PriceRule,
     describe_by_day,
     describe_present_prices,
     get_settled_prices,
 )
-from gridpact.community.tariffs.prices import get_fee_micro
+from gridpact.community.settings import get_status_on
+from gridpact.community.tariffs.prices import cents_text, get_fee_micro
+from gridpact.community.tariffs.steps import convert_tariffs, get_tariff_price
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.invoicing import Vat
@@ -44,6 +57,20 @@ class Difference(NamedTuple):
     subject: Message
     billed: str
     present: str
+    first_day: date | None = None
+    last_day: date | None = None
+    """The first and the last day that differ, for prices, tariffs and metering points."""
+
+    @property
+    def values(self) -> str:
+        """The values that an answer covers."""
+        days = f" ({self.first_day} to {self.last_day})" if self.first_day else ""
+        return f"{self.billed} -> {self.present}{days}"
+
+    @property
+    def member(self) -> str:
+        """The id of the member whom the fact concerns, if any."""
+        return self.fact.partition(":")[2] if self.fact.startswith((MEMBER, f"{VAT}:")) else ""
 
 
 def name_vat_fact(seller: str) -> str:
@@ -51,28 +78,85 @@ def name_vat_fact(seller: str) -> str:
     return f"{VAT}:{seller}" if seller else VAT
 
 
-def list_differences(facts: BillingFacts, period: str) -> list[Difference]:
-    """Return the differences of a period. Only prices are fixed before it is closed."""
+def list_differences(
+    facts: BillingFacts, period: str, *, is_quick: bool = False
+) -> list[Difference]:
+    """Return the differences of a period. Only prices are fixed before it is closed.
+
+    Args:
+        is_quick: whether to read the documents' VAT only if a status has changed. A changed rate
+            in the tax profile is then missed.
+    """
     differences = list(compare_prices(facts.office, period))
     if period in facts.closed:
-        differences += [*_compare_fees(facts, period), *_compare_vat(facts, period)]
+        differences += compare_tariffs(facts.office, period)
+        differences += _compare_members(facts, period)
+        differences += _compare_fees(facts, period)
+        if not is_quick or _has_other_status(facts, period):
+            differences += _compare_vat(facts, period)
     return differences
 
 
-def list_days_to_reprice(office: Office, period: str) -> list[date]:
-    """Return a period's days that the ledger can still settle at the settings' other prices."""
-    days = PriceRule(office, [period]).list_repriced_days()
-    return [day for day in days if office.settings.period(day) == period]
+def find_price_changes(office: Office, period: str) -> dict[date, tuple[DayPrices, DayPrices]]:
+    """Return the billed and the present common prices of a period's days on which they differ."""
+    settings, rule = office.settings, PriceRule(office, [period])
+    days = filter(settings.has_own_prices, days_between(*settings.days_of(period)))
+    return {
+        day: (billed, present)
+        for day in days
+        if (billed := rule.get_billed(day)) and billed != (present := rule.choose(day))
+    }
 
 
 def compare_prices(office: Office, period: str) -> Iterator[Difference]:
     """Yield the difference of a period's common prices, if there is one."""
-    if days := list_days_to_reprice(office, period):
-        rule = PriceRule(office, [period])
-        billed = describe_by_day((day, get_settled_prices(office, day)) for day in days)
-        yield Difference(
-            PRICES, PRICE_SUBJECT, billed, describe_by_day((day, rule.choose(day)) for day in days)
-        )
+    if not office.settings.has_contracts and (changes := find_price_changes(office, period)):
+        yield _describe_changes(PRICES, PRICE_SUBJECT, changes)
+
+
+def compare_tariffs(office: Office, period: str) -> Iterator[Difference]:
+    """Yield the differences of the tariffs that members have had in a closed period."""
+    settings, tariffs = office.settings, get_tariffs(office)
+    present = convert_tariffs(settings.tariffs)
+    for name in sorted(tariffs):
+        versions = tariffs[name], present.get(name, ())
+        if versions[0] == versions[1]:
+            continue
+        holdings = [
+            holding
+            for person in read_people(office.folder)
+            for holding in person.member.holdings
+            if holding.tariff == name
+        ]
+        changes = {
+            day: tuple("-" if price is None else cents_text(price) for price in prices)
+            for day in filter(settings.has_own_prices, days_between(*settings.days_of(period)))
+            if len(set(prices := [get_tariff_price(steps, day) for steps in versions])) > 1
+            and select_held(holdings, day)
+        }
+        if changes:
+            subject = Message("Tariff “{name}”, in cents per kWh", name=name)
+            yield _describe_changes(f"{TARIFF}{name}", subject, changes)
+
+
+def _compare_members(facts: BillingFacts, period: str) -> Iterator[Difference]:
+    """Yield the changes of members on a period's ended days. Open days follow them at once."""
+    office = facts.office
+    if records := read_ended_holdings(office.folder):
+        first_day, last_day = office.settings.days_of(period)
+        days = [day for day in list_priced_ended_days(office) if first_day <= day <= last_day]
+        for member, changes in compare_holdings(records, facts.people.values(), days).items():
+            subject = Message("Metering points of {name}", name=facts.people[member].member.name)
+            yield _describe_changes(f"{MEMBER}{member}", subject, changes)
+
+
+def _describe_changes(
+    fact: str, subject: Message, changes: Mapping[date, Sequence[object]]
+) -> Difference:
+    billed, present = (
+        describe_by_day((day, values[side]) for day, values in changes.items()) for side in (0, 1)
+    )
+    return Difference(fact, subject, billed, present, min(changes), max(changes))
 
 
 def describe_settled_prices(office: Office, period: str) -> str:
@@ -85,6 +169,9 @@ def describe_settled_prices(office: Office, period: str) -> str:
 
 def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
     days, recorded = facts.list_days(period), facts.get(period)
+    present_fees = facts.get_present(period).fees
+    if not recorded.accepted and recorded.fees == present_fees:
+        return  # This saves reading all documents.
     one_off = {
         item.line.one_off_fee
         for member in facts.people
@@ -111,7 +198,7 @@ def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
                 )
         return ", ".join(parts) or "0"
 
-    billed, present = describe(recorded.fees), describe(facts.get_present(period).fees)
+    billed, present = describe(recorded.fees), describe(present_fees)
     if billed != present:
         yield Difference(FEES, Message("Fees"), billed, present)
     elif recorded.accepted:
@@ -121,6 +208,18 @@ def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
             count=len(recorded.accepted),
         )
         yield Difference(FEES, subject, "-", present)
+
+
+def _has_other_status(facts: BillingFacts, period: str) -> bool:
+    recorded, days = facts.get(period).statuses, facts.list_days(period)
+    return any(
+        # Version 0.2 recorded no member's status. One with dates may reach the period.
+        isinstance(status, dict)
+        if party not in recorded
+        else status != recorded[party]
+        and any(get_status_on(status, day) != get_status_on(recorded[party], day) for day in days)
+        for party, status in facts.get_present(period).statuses.items()
+    )
 
 
 def _compare_vat(facts: BillingFacts, period: str) -> Iterator[Difference]:
@@ -140,6 +239,12 @@ def _compare_vat(facts: BillingFacts, period: str) -> Iterator[Difference]:
         }
         for series, lines in facts.lines.items()
     }
+    changes = {
+        day
+        for version in (facts.get(period), facts.get_present(period))
+        for status in version.statuses.values()
+        for day in (status if isinstance(status, dict) else ())
+    }
     # The community's status matters even if it has billed nothing, since a correction may follow.
     for member in list(facts.people)[:1]:
         taxed_days.setdefault(Series(member, "invoice"), set()).update((days[0], days[-1]))
@@ -147,10 +252,12 @@ def _compare_vat(facts: BillingFacts, period: str) -> Iterator[Difference]:
         seller = series.parties[0]
         if seller in sellers or not facts.has_parties(series):
             continue
+        # A status may hold only in the middle of a line's days.
+        inner = {day for day in changes if own_days and min(own_days) < day < max(own_days)}
         if any(
             classify_vat(facts.get_vat(series, day))
             != classify_vat(facts.get_present_vat(series, day))
-            for day in own_days
+            for day in own_days | inner
         ):
             sellers.add(seller)
             subject = (
@@ -214,14 +321,20 @@ def record_cancellation(facts: BillingFacts, period: str) -> PeriodFacts:
     waiting = [item for item, name in facts.unreplaced if name == period]
     earlier = recorded.cancelled or CancelledState({}, describe_settled_prices(office, period))
     watched = list_used_facts(waiting if recorded.cancelled else ())
+    edits = [item for item in list_differences(facts, period) if item.fact not in watched]
+    return replace(recorded, cancelled=record_earlier_edits(office, period, earlier, edits))
+
+
+def record_earlier_edits(
+    office: Office, period: str, state: CancelledState, differences: Iterable[Difference]
+) -> CancelledState:
+    """Return a cancellation's state with differences that its replacement must not adopt."""
     edits = {
         item.fact: describe_present_prices(office, period) if item.fact == PRICES else item.present
-        for item in list_differences(facts, period)
-        if item.fact not in watched
+        for item in differences
+        if not item.fact.startswith(MEMBER)  # No replacement adopts these personal values.
     }
-    return replace(
-        recorded, cancelled=CancelledState(earlier.earlier_edits | edits, earlier.prices)
-    )
+    return CancelledState(state.earlier_edits | edits, state.prices)
 
 
 def split_differences(
@@ -233,6 +346,8 @@ def split_differences(
     periods, since the period's documents were valid then.
     """
     used = list_used_facts(series for series, name in facts.unreplaced if name == period)
+    if PRICES in used:
+        used |= {item.fact for item in compare_tariffs(facts.office, period)}
     differences = (
         [item for item in list_differences(facts, period) if item.fact in used] if used else []
     )
@@ -241,7 +356,8 @@ def split_differences(
     adopted = [
         item
         for item in differences
-        if item.fact != PRICES and cancelled.earlier_edits.get(item.fact) != item.present
+        if not item.fact.startswith((PRICES, TARIFF))
+        and cancelled.earlier_edits.get(item.fact) != item.present
     ]
     kept = [item for item in differences if item not in adopted]
     # New prices are on the ledger already, or else `close` stops because the days are stale.

@@ -6,9 +6,10 @@ documents. It therefore needs no record of its own, and returns if its document 
 
 from __future__ import annotations
 
-from collections import Counter
 from functools import cache, partial
 from typing import TYPE_CHECKING
+
+from msgspec import UNSET
 
 from gridpact.community.invoicing.types import Adjustment, Vat
 from gridpact.community.periods.billing import Row, fee_rows
@@ -18,7 +19,7 @@ from gridpact.community.periods.fee_rows import (
     list_one_off_fees,
     subtract_fees,
 )
-from gridpact.community.periods.series import classify_vat
+from gridpact.community.periods.vat_corrections import VatCorrections
 from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import NANO_PER_CENT
 
@@ -40,6 +41,7 @@ class OfficeRows:
         self._translator = Translator(self._settings.language, self._settings.country)
         self._unfinished = facts.list_unfinished()
         self._list_days = cache(facts.list_days)
+        self._vat = VatCorrections(facts)
 
     def list_rows(self, series: Series, period: str) -> list[Row]:
         """Return the rows for a series' document of a period, which may be a replacement."""
@@ -75,10 +77,14 @@ class OfficeRows:
         for row in facts.manual_rows:
             if (row.member, row.kind, "") == series and (not row.period or is_due(row.period)):
                 span = self._settings.days_of(row.period) if row.period else (None, None)
+                span = row.days or span
                 day = span[1] or (self._list_days(period)[-1] if period else None)
                 untaxed = Vat("O", 0, self._translator.render(UNTAXED))
                 vat = facts.get_vat(series, day) if row.has_vat and day else untaxed
-                adjustment = Adjustment("manual", str(row.id), row.period, not row.has_vat)
+                is_energy = True if row.days else UNSET
+                adjustment = Adjustment(
+                    "manual", str(row.id), row.period, not row.has_vat, is_energy
+                )
                 rows.append(_build_lump_sum(row.text, row.cents, span, vat, adjustment))
         return rows
 
@@ -89,17 +95,10 @@ class OfficeRows:
             return []
         rows = list_fee_differences(
             *(self.facts.people[member].member, recorded.fees, self._list_days(period)),
-            list(self.facts.select_fees(member, period)),
+            self._vat.split_fees(series, period, self.facts.select_fees(member, period)),
             partial(self.facts.get_vat, series),
         )
         return self._label(rows, period)
-
-    def list_unsplittable(self, series: Series, period: str) -> Iterator[BilledLine]:
-        """Yield the lines of a period in whose days the VAT changes, so that no sum corrects it."""
-        for item in self._select_taxed(series, period):
-            first, last = (self.facts.get_vat(series, day) for day in item[1:3])
-            if classify_vat(first) != classify_vat(last):
-                yield item
 
     def _list_own_fees(self, series: Series, period: str) -> list[Row]:
         facts, member, days = self.facts, series.member, self._list_days(period)
@@ -108,7 +107,7 @@ class OfficeRows:
             cancelled = self._list_cancelled(series, period)
             fees = facts.select_fees(member, period, is_valid=False)
             latest = [item for item in fees if item in cancelled]
-            rows = subtract_fees([], latest, get_vat)
+            rows = subtract_fees([], self._vat.split_fees(series, period, latest), get_vat)
             return [row._replace(quantity_milli=-row.quantity_milli) for row in rows]
         # Only a replacement has these: corrections of its fees on later invoices.
         corrections = list(facts.select_fees(member, period))
@@ -118,9 +117,10 @@ class OfficeRows:
             if item.is_valid and item not in corrections
         )
         charges = list_charges(facts.people[member].member, facts.get(period).fees, days, billed)
+        reversals = subtract_fees([], self._vat.split_fees(series, period, corrections), get_vat)
         return [
             *fee_rows(charges, self._settings.days_of(period), get_vat),
-            *self._label(subtract_fees([], corrections, get_vat), period),
+            *self._label(reversals, period),
         ]
 
     def _list_cancelled(self, series: Series, period: str) -> list[BilledLine]:
@@ -156,32 +156,15 @@ class OfficeRows:
             for row in rows
         ]
 
-    def _select_taxed(self, series: Series, period: str) -> Iterator[BilledLine]:
-        first_day, last_day = self._settings.days_of(period)
-        for item in self.facts.lines.get(series, ()):
-            if item.is_valid and item.is_taxed_as_sale and first_day <= item.first_day <= last_day:
-                yield item
-
     def _correct_vat(self, series: Series, period: str) -> Iterator[Row]:
         """Take back the net amounts that have the wrong VAT, and bill them with the right one."""
-        sums: Counter[tuple[date, date, bool, tuple[str, int]]] = Counter()
-        invoiced: dict[tuple[str, int], Vat] = {}
-        key: tuple[str, int]
-        unsplittable = list(self.list_unsplittable(series, period))
-        for item in self._select_taxed(series, period):
-            if item not in unsplittable:
-                key = item.line.vat.category, item.line.vat.rate_permille
-                invoiced.setdefault(key, item.line.vat)
-                sums[item.first_day, item.last_day, item.line.is_supply, key] += item.line.net_cents
-        for (first_day, last_day, is_supply, key), cents in sums.items():
-            vat = self.facts.get_vat(series, first_day)
-            if cents and classify_vat(invoiced[key]) != classify_vat(vat):
-                span, translator = (first_day, last_day), self._translator
-                adjustment = Adjustment("vat", "supply" if is_supply else "other", period)
-                old_text = translator.gettext("Correction of VAT: net amount as invoiced")
-                new_text = translator.gettext("Correction of VAT: net amount with the right VAT")
-                yield _build_lump_sum(old_text, -cents, span, invoiced[key], adjustment)
-                yield _build_lump_sum(new_text, cents, span, vat, adjustment)
+        for item in self._vat.list_mistaxed(series, period):
+            span, translator = (item.first_day, item.last_day), self._translator
+            adjustment = Adjustment("vat", "supply" if item.is_supply else "other", period)
+            old_text = translator.gettext("Correction of VAT: net amount as invoiced")
+            new_text = translator.gettext("Correction of VAT: net amount with the right VAT")
+            yield _build_lump_sum(old_text, -item.cents, span, item.invoiced, adjustment)
+            yield _build_lump_sum(new_text, item.cents, span, item.due, adjustment)
 
 
 def _build_lump_sum(

@@ -12,6 +12,7 @@ from gridpact.community.invoicing.types import Vat
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.member_types import Member
 from gridpact.community.membership.terms import split_by_price
+from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.office import Office
 from gridpact.community.periods.billing import ENERGY_LINES, Kind, Row
 from gridpact.core.model import BillLine
@@ -85,7 +86,7 @@ def name_priced_points(office: Office, member: Member, kind: Kind, line: BillLin
     common_micro = settled.price_micro_per_kwh if kind == "invoice" else settled.paid_micro_per_kwh
     points = []
     for holding in holdings:
-        parts = split_by_price(holding, office.settings)
+        parts = split_by_price(holding, get_tariffs(office))
         own = next((price for part, price in parts if part.first_day <= day <= part.last_day), None)
         # Prices by time of day apply only to points without a price of their own.
         if (

@@ -90,18 +90,26 @@ class PriceRule:
 
     def __init__(self, office: Office, corrected: Collection[str] = ()) -> None:
         self._office, self._unbilled = office, first_unbilled_day(office)
+        self._facts = read_period_facts(office.folder)
         # A price that is edited between a cancellation and its replacement is a correction.
         self._corrected = {*corrected} | {
             period
-            for period, facts in read_period_facts(office.folder).items()
+            for period, facts in self._facts.items()
             if facts.cancelled
             and facts.cancelled.earlier_edits.get(PRICES) != describe_present_prices(office, period)
         }
 
+    def get_billed(self, day: date) -> DayPrices | None:
+        """Return a settled day's prices, including corrections that were made after it ended."""
+        facts = self._facts.get(self._office.settings.period(day))
+        if facts and day in facts.ended_prices:
+            return DayPrices(*facts.ended_prices[day])
+        return get_settled_prices(self._office, day)
+
     def choose(self, day: date) -> DayPrices:
         """Return the prices at which to settle a day."""
         office, first_day = self._office, self._office.settings.prices.first_day
-        settled = get_settled_prices(office, day)
+        settled = self.get_billed(day)
         is_corrected = office.settings.period(
             day
         ) in self._corrected and office.settings.has_own_prices(day)

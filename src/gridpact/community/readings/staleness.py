@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.findings import build_stop
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
+from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.office import MARKET, OFFICE, command_line
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.settlement import plan_settlement
@@ -46,7 +47,8 @@ def find_stale_days(
         return {}
     # Closing asks for its preview and again for the issue, and each time would take as long as
     # settling all open days did.
-    inputs, latest = (days, list(people), office.settings), office.entries.results.get("stale")
+    inputs = days, list(people), office.settings, get_tariffs(office)
+    latest = office.entries.results.get("stale")
     if latest is None or latest[0] != inputs:
         tasks, waiting = plan_settlement(office, people, days, {})
         # A market's changed days are billed again before closing, but only with the readings that

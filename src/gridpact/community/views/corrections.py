@@ -4,25 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.types import round_to_cents
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods import differences
 from gridpact.community.periods.agreed_fees import get_configured_fees
-from gridpact.community.periods.ended_prices import (
-    MissedAmount,
-    compare_ended_days,
-    describe_ended_days,
-    list_missed_amounts,
-)
 from gridpact.community.periods.facts import BillingFacts
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.series import Series
-from gridpact.community.readings.day_prices import describe_by_day
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from datetime import date
 
     from gridpact.community.office import Office
     from gridpact.community.periods.billing import Kind, Row
@@ -43,45 +34,6 @@ class PendingCorrection(NamedTuple):
     """The amount by which the document's net total rises."""
     id: int | None
     """The number of a manual row."""
-
-
-class EndedPrices(NamedTuple):
-    """A period's ended days whose prices differ from the settings, and the amounts for them."""
-
-    days: list[date]
-    billed: str
-    present: str
-    amounts: list[MissedAmount]
-    currency: str
-
-    def list_findings(self) -> list[Finding]:
-        """Name the days with the remedy, and then each member's amount."""
-        if not self.days:
-            return []
-        amounts = (item.describe(self.currency) for item in self.amounts)
-        return [
-            Finding("days_ended", Level.CONFIRM, describe_ended_days(self.days)),
-            *list_findings("manual_row_needed", Level.NOTE, amounts),
-        ]
-
-
-def compare_ended_prices(office: Office, period: str) -> EndedPrices:
-    """Return the part of a period's price correction that needs manual rows."""
-    changes = compare_ended_days(office, [period])
-    return EndedPrices(
-        list(changes),
-        describe_by_day((day, change.billed) for day, change in changes.items()),
-        describe_by_day((day, change.present) for day, change in changes.items()),
-        list_missed_amounts(office, period, changes),
-        office.settings.currency,
-    )
-
-
-def list_periods_with_ended_prices(office: Office) -> list[str]:
-    """Return the periods with ended days to which the settings give another dated price."""
-    settings, days = office.settings, compare_ended_days(office, office.issued_periods())
-    # A price without a date is meant for the future.
-    return list(dict.fromkeys(settings.period(d) for d in days if d >= settings.prices.first_day))
 
 
 def list_differences(office: Office, period: str) -> list[differences.Difference]:

@@ -13,6 +13,7 @@ from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.settings import get_status_on
 from gridpact.community.tariffs.fees import charge_fees
 from gridpact.community.tariffs.prices import get_fee_micro, get_price
+from gridpact.community.tariffs.steps import convert_tariffs
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import LAST_DATE
@@ -101,6 +102,9 @@ class _MemberPrices:
         ):
             yield from dated if isinstance(dated, dict) else ()
         ends = [settings.sharing_until, *(price.last_day for price in timed)]
+        parties = {party for item in self._contracts for party in (item.seller, item.buyer)}
+        for party in {self._person.id, *parties} & self._people.keys():
+            yield from (day for day, _ in self._people[party].member.vat_steps)
         for holding in self._member.holdings:
             yield holding.first_day
             ends.append(holding.last_day)
@@ -130,14 +134,17 @@ class _MemberPrices:
 
     def sell(self, net_micro: int, day: date) -> Price:
         """Return a price at which the community sells to the member."""
-        return self._tax(net_micro, get_status_on(self._settings.vat, day), self._member.vat, day)
+        return self._tax(net_micro, self._settings.vat, self._member.vat_timeline, day)
 
     def _buy(self, net_micro: int, day: date) -> Price:
-        return self._tax(net_micro, self._member.vat, get_status_on(self._settings.vat, day), day)
+        return self._tax(net_micro, self._member.vat_timeline, self._settings.vat, day)
 
-    def _tax(self, net_micro: int, seller: str, buyer: str, day: date) -> Price:
+    def _tax(
+        self, net_micro: int, seller: str | dict[date, str], buyer: str | dict[date, str], day: date
+    ) -> Price:
+        statuses = get_status_on(seller, day), get_status_on(buyer, day)
         try:
-            return Price(net_micro, self._settings.tax.get_vat(seller, buyer, day, "en"))
+            return Price(net_micro, self._settings.tax.get_vat(*statuses, day, "en"))
         except InputError:
             return Price(net_micro, None)
 
@@ -152,7 +159,7 @@ class _MemberPrices:
             )
             for holding in (own for own in holdings if own in points):
                 point = holding.point if are_named else ""
-                spans = split_by_price(holding, settings)
+                spans = split_by_price(holding, convert_tariffs(settings.tariffs))
                 own = next((p for at, p in spans if at.first_day <= day <= at.last_day), None)
                 price = get_price(getattr(settings.prices, name), day) if own is None else own
                 yield (side, point), Item(label, detail=point), tax(price, day)
@@ -180,5 +187,6 @@ class _MemberPrices:
                     if contract.buyer == self._person.id
                     else Message("You sell to {name}", name=buyer.name)
                 )
-                price = self._tax(contract.get_price(day.isoformat()), seller.vat, buyer.vat, day)
+                net_micro = contract.get_price(day.isoformat())
+                price = self._tax(net_micro, seller.vat_timeline, buyer.vat_timeline, day)
                 yield (contract.id,), Item(label, detail=contract.id), price

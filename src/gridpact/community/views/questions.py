@@ -68,9 +68,11 @@ def check_questions(office: Office, period: str) -> list[Finding]:
     # The other plain questions change no document, and some are slow to find.
     members = [person.member for person in read_people(office.folder) if not person.is_forgotten]
     plain = (*ask_about_terms(office, members), *ask_about_columns(office), *ask_about_fees(office))
+    # A replacement has the values of its period, and `check_facts` names those that differ.
+    dated = [] if period in office.issued_periods() else list_timeline_questions(office)
     return [
         question.finding
-        for question in (*list_timeline_questions(office), *select_open(office, plain))
+        for question in (*dated, *select_open(office, plain))
         if question.changes_documents and question.first_day <= last_day
     ]
 

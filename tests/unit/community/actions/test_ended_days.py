@@ -5,45 +5,46 @@ from dataclasses import replace
 from datetime import date, timedelta
 from shutil import copytree
 
-import lxml.html
 import pytest
 from tests.support.community_folder import ADA, BEN, day_file, join, new_office, take
 from tests.support.ended_days import end_days_until
 from tests.support.tariff_settings import edit_settings, time_table
 from tests.unit.apps.web.member.member_client import browse
-from tests.unit.apps.web.office_client import clicking, words_of
+from tests.unit.apps.web.office_client import words_of
 from tests.unit.community.actions.test_past_periods import (
     DAYS,
     DECEMBER,
     NOVEMBER,
     Books,
     february,  # noqa: F401
+    raise_code,
     write_table,
 )
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.billing import CancelDocument
+from gridpact.community.actions.differences import AnswerDifferences
+from gridpact.community.actions.manual_rows import AddManualRow
+from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import update_of
-from gridpact.community.actions.settings_file import read_settings_text, save_settings
 from gridpact.community.invoicing.labels import summarize
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import KEY
 from gridpact.community.periods.billing import note_estimates
 from gridpact.community.periods.daily_energy import read_days
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.views.corrections import (
-    compare_ended_prices,
-    list_periods_with_ended_prices,
-)
+from gridpact.community.views.correction_plan import plan_correction
+from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.community.views.document_texts import translate_document
-from gridpact.core.errors import InputError
+from gridpact.community.views.timeline_questions import (
+    list_open_differences,
+    list_timeline_questions,
+)
 from gridpact.core.model import LineKind
 from gridpact.core.text.translation import Translator
-from gridpact.node.signer.keyfile import unlock
 
 CORRECTED = "{2026-01-01 = 12, 2026-11-01 = 10}"
 
@@ -75,9 +76,19 @@ def replace_invoice(books):
 
 
 def list_amounts(books):
+    """Return the net amounts of the open question for ended days; None is one that it asks for."""
+    office = books.office
+    plan = plan_correction(office, list_open_differences(office), date(2027, 2, 3))
+    names = {person.id: person.member.name for person in read_people(books.folder)}
     return [
-        (item.name, item.net_cents) for item in compare_ended_prices(books.office, NOVEMBER).amounts
+        *((names[row.member], row.cents) for row in plan.rows),
+        *((item.name, None) for item in plan.missing),
     ]
+
+
+def bill(books, **amounts):
+    books.apply(AnswerDifferences(is_billed=True, amounts=amounts))
+    assert list_timeline_questions(books.office) == []
 
 
 @pytest.mark.parametrize("count", [1, 2])
@@ -115,22 +126,54 @@ def test_rows_of_two_prices_name_their_days_once(books):
         assert ["".join(row).count("November") for row in rows] == [1, 1]
 
 
-def test_a_correction_names_the_ended_days_and_their_amounts(books):
-    end_days(books, 1)
-    assert list_periods_with_ended_prices(edit_settings(books.office, shared=10)) == []
-    assert list_periods_with_ended_prices(edit_settings(books.office, shared=CORRECTED)) == [
-        NOVEMBER
+@pytest.mark.parametrize("count", [0, 1, 2])
+@pytest.mark.parametrize("action", [CorrectPeriod(NOVEMBER, ["prices"]), AnswerDifferences(True)])
+def test_a_price_is_corrected_alike_on_open_and_on_ended_days(books, count, action):
+    end_days(books, count)
+    edit_settings(books.office, shared=CORRECTED)
+    assert [(item.name, item.cents) for item in books.plan(action).preview.amounts] == [
+        ("Ada", -32)
     ]
-    codes = [item.code for item in books.plan(CorrectPeriod(NOVEMBER, ["prices"])).findings]
-    assert codes == ["correction", "days_ended", "manual_row_needed"]
-    books.apply(CorrectPeriod(NOVEMBER, ["prices"]))
-    assert list_amounts(books) == [("Ada", -16)]
-    with pytest.raises(InputError) as error:
-        books.plan(CorrectPeriod(NOVEMBER, ["prices"]))
-    assert [item.code for item in error.value.problems] == codes[1:]
-    output = CliRunner().invoke(app, ["community", "correct", str(books.folder), NOVEMBER]).output
-    assert "row add" in output
-    assert "Ada, Invoice" in output
+    books.apply(action)
+    assert list_timeline_questions(books.office) == []
+    assert books.close(DECEMBER) == {("Ada", "invoice"): -32}
+    lump_sums = [line for line in books.new[0].lines if not line.is_on_ledger]
+    assert [(line.net_cents, line.unit, line.is_supply) for line in lump_sums] == (
+        [(-16 * count, "piece", True)] if count else []
+    )
+
+
+def test_correcting_ended_days_back_cancels_the_correction(books):
+    end_days(books, 2)
+    for price, cents in ((10.33, -27), (14, 59), (12, -32)):
+        edit_settings(books.office, shared=f"{{2026-01-01 = {price}}}")
+        assert list_amounts(books) == [("Ada", cents)]
+        bill(books)
+    assert sum(row.net_cents for row in list_waiting_rows(books.office)) == 0
+
+
+def test_a_period_that_was_left_stays_quiet_when_its_days_end(books):
+    edit_settings(books.office, shared=CORRECTED)
+    books.apply(AnswerDifferences(is_billed=False))
+    for count in (1, 2):
+        end_days(books, count)
+        assert list_timeline_questions(books.office) == []
+
+
+def test_ended_days_get_the_vat_of_each_day(books):
+    end_days(books, 2)
+    vat = '{2026-01-01 = "small_business", 2026-11-30 = "standard"}'
+    edit_settings(books.office, shared=CORRECTED, vat=vat)
+    bill(books)
+    # Both days cost 80 cents now, and the second has 16 cents of VAT.
+    assert books.close(DECEMBER) == {("Ada", "invoice"): 80 + 96 - 192}
+
+
+def test_a_manual_row_for_the_same_ended_days_is_pointed_out(books):
+    end_days(books, 2)
+    books.apply(AddManualRow("Ada", -32, "Wrong price", NOVEMBER))
+    edit_settings(books.office, shared=CORRECTED)
+    assert "rows_entered" in [item.code for item in books.plan(AnswerDifferences(True)).findings]
 
 
 def test_amounts_follow_corrected_readings_and_spare_own_prices(books):
@@ -144,17 +187,41 @@ def test_amounts_follow_corrected_readings_and_spare_own_prices(books):
     assert list_amounts(books) == [("Ada", None)]
 
 
-def test_the_page_fills_in_the_row_that_completes_a_correction(books):
+LATE_HANDOVER = write_table(
+    f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026\nBen;{ADA};Verbrauch;30.11.2026;30.11.2026"
+)
+
+
+def test_a_handover_on_an_ended_day_moves_its_amount_and_later_corrections(books):
     end_days(books, 2)
+    join(books.office, LATE_HANDOVER)
+    assert list_amounts(books) == [("Ada", -96), ("Ben", 96)]
+    bill(books)
     edit_settings(books.office, shared=CORRECTED)
-    with clicking(books.folder) as client:
-        page = lxml.html.fromstring(client.get(f"/office/corrections?period={NOVEMBER}").text)
-        (link,) = page.xpath("//*[@id='ended']//a/@href")
-        form = lxml.html.fromstring(client.get(link).text).get_element_by_id("row")
-        page = lxml.html.fromstring(client.post(form.action, data=dict(form.form_values())).text)
-        assert page.xpath("//*[@id='ended']//td")
-        assert not page.xpath("//*[@id='ended']//a")
-    assert books.close(DECEMBER) == {("Ada", "invoice"): -32}
+    assert list_amounts(books) == [("Ada", -16), ("Ben", -16)]
+    bill(books)
+    assert books.close(DECEMBER) == {("Ada", "invoice"): -112, ("Ben", "invoice"): 80}
+
+
+def test_the_question_asks_for_the_amount_of_a_member_who_left_without_a_successor(books):
+    end_days(books, 2)
+    join(books.office, write_table(f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026"))
+    assert list_amounts(books) == [("Ada", None)]
+    assert raise_code(bill, books) == {"amount_missing"}
+    for amounts in ({"2026-11:m1": 10**9}, {"2026-11:m1": 0, "2026-11:m2": 5}):
+        raise_code(books.apply, AnswerDifferences(True, amounts=amounts))
+    line = ["community", "answer", str(books.folder), "correction", "bill", "--amount"]
+    assert CliRunner().invoke(app, [*line, "2026-11:m1=-0,96"]).exit_code == 0
+    assert books.close(DECEMBER) == {("Ada", "invoice"): -96}
+
+
+def test_a_change_that_is_taken_back_asks_nothing(books):
+    end_days(books, 2)
+    join(books.office, LATE_HANDOVER)
+    assert len(list_timeline_questions(books.office)) == 1
+    later = f"Ada;{ADA};Verbrauch;29.11.2026;30.11.2026\nBen;{ADA};Verbrauch;01.12.2026;01.12.2026"
+    join(books.office, write_table(later))
+    assert list_timeline_questions(books.office) == []
 
 
 @pytest.mark.parametrize("count", [0, 2])
@@ -162,7 +229,7 @@ def test_both_sides_learn_that_a_late_notice_stays_billed(books, count):
     end_days(books, count)
     table, path = write_table(f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026"), books.folder / "m.csv"
     path.write_text(table, "utf-8")
-    assert ("row add" in " ".join(map(str, update_of(books.office, path).remarks))) == bool(count)
+    assert bool(update_of(books.office, path).ended) == bool(count)
     join(books.office, table)
     with browse(books.folder, today=date(2027, 2, 3)) as client:
         for name in ("/me", "/me/details"):
@@ -175,54 +242,54 @@ def add_column(table, name, *cells):
 
 
 def enter_table(books, table):
-    """Read a table, and return the number of warnings about ended days and their rows' amounts."""
-    path = books.folder / "m.csv"
-    path.write_text(table, "utf-8")
-    remarks = list(map(str, update_of(books.office, path).remarks))
-    join(books.office, table)
-    rows = (text.replace("\N{MINUS SIGN}€", "-") for text in remarks if text.startswith(NOVEMBER))
-    amounts = (re.search(r"-?\d+\.\d\d", text) for text in rows)
-    return sum("row add" in text for text in remarks), [item and float(item[0]) for item in amounts]
+    (path := books.folder / "m.csv").write_text(table, "utf-8")
+    books.apply(ImportMembers(path))
+    return list_amounts(books)
 
 
 @pytest.mark.parametrize(
     ("count", "column", "expected"),
     [
-        (0, ("Preis ct/kWh", 11, ""), (0, [])),
-        (1, ("Preis ct/kWh", 11, ""), (1, [-0.08])),
-        (2, ("Preis ct/kWh", 15, 9), (2, [0.48, -0.16])),
-        (2, ("Tarif", "unpriced", ""), (0, [])),
-        (2, ("Teilnahmefaktor", 50, 100), (1, [])),
-        (2, ("Anteil", "50 %", ""), (1, [])),
+        (0, ("Preis ct/kWh", 11, ""), []),
+        (1, ("Preis ct/kWh", 11, ""), [("Ada", -8)]),
+        (2, ("Preis ct/kWh", 15, 9), [("Ada", 48), ("Sun", -16)]),
+        (2, ("Tarif", "unpriced", ""), []),
     ],
 )
-def test_a_members_change_names_the_ended_days_that_it_misses(books, count, column, expected):
+def test_a_members_own_price_is_asked_for_ended_days(books, count, column, expected):
     end_days(books, count)
     assert enter_table(books, add_column(write_table(), *column)) == expected
+
+
+@pytest.mark.parametrize("column", [("Teilnahmefaktor", 50, 100), ("Anteil", "50 %", "")])
+def test_another_share_on_ended_days_is_only_a_warning(books, column):
+    end_days(books, 2)
+    (path := books.folder / "m.csv").write_text(add_column(write_table(), *column), "utf-8")
+    assert "row add" in " ".join(map(str, update_of(books.office, path).remarks))
 
 
 def test_each_change_of_a_tariff_is_compared_with_the_billed_price(books):
     join(books.office, add_column(write_table(), "Preis ct/kWh", 21, ""))
     end_days(books, 2)
-    table = add_column(write_table(), "Tarif", "social", "")
     path = books.folder / "community.toml"
     text = path.read_text("utf-8").replace("\n[tariffs]", "\n[tariffs]\nsocial = 11")
     path.write_text(text, "utf-8")
-    assert enter_table(books, table) == (1, [-1.60])
-    assert enter_table(books, table) == (0, [])
-    edit_settings(books.office, social=10)
-    assert enter_table(books, table) == (1, [-1.76])
-    assert enter_table(books, write_table()) == (1, [-1.44])
+    assert enter_table(books, add_column(write_table(), "Tarif", "social", "")) == [("Ada", -160)]
+    bill(books)
+    edit_settings(books.office, social="{2026-01-01 = 10}")
+    assert list_amounts(books) == [("Ada", -16)]
+    bill(books)
+    assert enter_table(books, write_table()) == [("Ada", 32)]
 
 
-@pytest.mark.parametrize(("other", "amount"), [(15, -0.80), (21, None)])
+@pytest.mark.parametrize(("other", "amount"), [(15, -80), (21, None)])
 def test_the_amount_of_one_metering_point_needs_a_price_that_no_other_had(tmp_path, other, amount):
     table = write_table("\n".join(f"Ada;{p};Verbrauch;29.11.2026;30.11.2026" for p in (ADA, BEN)))
     office = new_office(tmp_path, add_column(table, "Preis ct/kWh", 21, other, ""))
     take(office, *(day_file(tmp_path, day, ben=True) for day in DAYS))
     (books := Books(office.folder)).close(NOVEMBER)
     end_days(books, 2)
-    assert enter_table(books, add_column(table, "Preis ct/kWh", 16, other, "")) == (1, [amount])
+    assert enter_table(books, add_column(table, "Preis ct/kWh", 16, other, "")) == [("Ada", amount)]
 
 
 @pytest.mark.parametrize(("sun", "amounts"), [(3, ["2.40", "0.32"]), (0.5, ["1.80", "0.24"])])
@@ -237,13 +304,3 @@ def test_the_refund_of_a_price_correction_is_not_printed_as_a_saving(books, sun,
     invoice = replace(books.new[0], lines=lines)
     invoice = replace(invoice, elsewhere_cents=27 * invoice.energy_wh // 1000)
     assert re.findall(r"\d\.\d\d", " ".join(summarize(invoice, Translator("en")))) == amounts
-
-
-def test_the_settings_reject_a_tariff_that_would_change_only_ended_days(books):
-    join(books.office, add_column(write_table(), "Tarif", "social", ""))
-    end_days(books, 2)
-    old = read_settings_text(books.folder)
-    new = old._replace(text=old.text.replace("\n[tariffs]", "\n[tariffs]\nsocial = 11"))
-    with pytest.raises(InputError):
-        save_settings(books.office, new, unlock(books.folder / KEY), lambda *_: None)
-    assert read_settings_text(books.folder) == old

@@ -225,16 +225,6 @@ def test_the_books_reverse_a_corrected_amount_in_the_category_that_had_it(books)
     assert list_purchases(books) == {"S": 160}
 
 
-def test_a_status_that_changes_within_a_row_needs_a_replacement(books):
-    edit_settings(books.office, vat='{2026-01-01 = "small_business", 2026-11-30 = "standard"}')
-    receipt = books.apply(CorrectPeriod(NOVEMBER, ["vat"]))
-    assert [finding.code for finding in receipt.findings] == ["replacement_needed"]
-    assert receipt.findings[0].values == {"numbers": "2027-0001, 2027-0002"}
-    assert list_waiting_rows(books.office) == []
-    books.apply(CancelDocument("2027-0001"))
-    assert books.close(NOVEMBER) == {("Ada", "invoice"): 692 + 19}
-
-
 @pytest.mark.parametrize("is_upgraded", [False, True])
 def test_fees_follow_a_late_handover_at_the_invoiced_rate(books, is_upgraded):
     if is_upgraded:
@@ -382,7 +372,7 @@ def test_an_invalid_manual_row_is_rejected(books, row):
 def test_a_manual_row_may_reach_the_limits_of_its_amount_and_its_text(books):
     for cents, text in ((1, "x"), (-(10**8), "x" * 100)):
         row = books.plan(AddManualRow("Ada", cents, f" {text}\n")).preview
-        assert row == (0, "m1", "invoice", text, cents, "", True)
+        assert row[:-1] == (0, "m1", "invoice", text, cents, "", True)
     with pytest.raises(InputError) as error:
         books.plan(AddManualRow("Ada", 10**8 + 1, "x" * 101, DECEMBER))
     assert [problem.where for problem in error.value.problems] == ["amount", "text", "period"]

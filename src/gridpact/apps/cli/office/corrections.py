@@ -26,8 +26,8 @@ def correct(
     facts: Annotated[
         list[str] | None,
         typer.Argument(
-            help="prices, fees, vat, or vat:ID for a member's status. Without any, the "
-            "differences are listed."
+            help="prices, fees, vat, or another name from the list of differences, which is "
+            "printed without any."
         ),
     ] = None,
     passphrase_file: Passphrase = None,
@@ -35,23 +35,25 @@ def correct(
     strict: Strict = False,
     as_json: Json = False,
 ) -> None:
-    """Apply the present prices, fees or VAT status to a period that is settled or invoiced.
+    """Apply the present prices, fees or VAT status to one period that is settled or invoiced.
 
-    Enter the right value in the settings or the member table first. The next documents bill the
-    difference.
+    The next documents bill the difference. `answer` does this for all periods at once, and this
+    command also for one that was left as invoiced.
 
     Example: `gridpact community correct sonnfeld 2026-11 prices --dry-run`
     """
     from gridpact.community.actions.past_periods import CorrectPeriod
     from gridpact.community.office import command_line
-    from gridpact.community.views.corrections import compare_ended_prices, list_differences
+    from gridpact.community.views.corrections import list_differences
 
     output = JsonOutput(command, as_json)
     runner = Runner(command, folder, passphrase_file, strict=strict)
     action, plan = CorrectPeriod(period, facts or []), None
     if facts:  # A dry run must not even complete an interrupted command.
         plan = action.plan(runner.office, runner.session.today) if dry_run else runner.plan(action)
-    differences = plan.preview.differences if plan else list_differences(runner.office, period)
+    differences = (
+        plan.preview.differences[period] if plan else list_differences(runner.office, period)
+    )
     for item in differences:
         typer.echo(f"{item.subject}: {item.billed} before, {item.present} now")
         if not plan:
@@ -60,16 +62,26 @@ def correct(
         runner.report(plan.findings)
         runner.check_strict(plan)
         typer.echo(DRY_RUN if dry_run else str(runner.apply(action, plan).summary))
-    elif findings := compare_ended_prices(runner.office, period).list_findings():
-        runner.report(findings)
     elif not differences:
         typer.echo(f"No setting differs from those of {period}.")
     output.print(
         period=period,
         dry_run=dry_run or not facts,
-        differences=[item._asdict() | {"subject": str(item.subject)} for item in differences],
+        differences=[
+            {"fact": d.fact, "subject": str(d.subject), "billed": d.billed, "present": d.present}
+            for d in differences
+        ],
         findings=runner.encode_findings(),
     )
+
+
+def parse_cents(amount: str) -> int:
+    """Return the value of `--amount` in cents, or raise InputError."""
+    # Three decimals are rejected, because 1.250 can also mean 1250.
+    if not re.fullmatch(r"-?[0-9]{1,9}([.,][0-9]{1,2})?", amount):
+        message = f"{amount!r} is not an amount. Write it like 12.50 or -3."
+        raise InputError([Problem("--amount", message)])
+    return int(Decimal(amount.replace(",", ".")).scaleb(2))
 
 
 @row.command()
@@ -98,12 +110,8 @@ def add(
     """
     from gridpact.community.actions.manual_rows import AddManualRow
 
-    # Three decimals are rejected, because 1.250 can also mean 1250.
-    if not re.fullmatch(r"-?[0-9]{1,9}([.,][0-9]{1,2})?", amount):
-        message = f"{amount!r} is not an amount. Write it like 12.50 or -3."
-        raise InputError([Problem("--amount", message)])
+    cents = parse_cents(amount)
     output, runner = JsonOutput(command, as_json), Runner(command, folder)
-    cents = int(Decimal(amount.replace(",", ".")).scaleb(2))
     outcome = runner.run(AddManualRow(member, cents, text, period, credit_note, not no_vat))
     typer.echo(str(outcome.summary))
     output.print(id=outcome.result, findings=runner.encode_findings())

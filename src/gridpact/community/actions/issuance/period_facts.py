@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from gridpact.community.database.answers import read_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import save_period_facts
 from gridpact.community.findings import Finding, Level
@@ -15,6 +16,7 @@ from gridpact.community.office import command_line
 from gridpact.community.periods.differences import adopt_settings, compare_prices, split_differences
 from gridpact.community.periods.facts import BillingFacts
 from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.open_differences import is_left
 from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, join_messages
 
@@ -84,7 +86,8 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
             present=item.present,
         )
         yield Finding("setting_adopted", Level.CONFIRM, text)
-    for item in kept:
+    answers = read_answers(office.folder)
+    for item in (item for item in kept if not is_left(answers, period, item)):
         text = Message(
             "{subject}: {billed} when this period was settled or invoiced, and {present} now. "
             "The documents use {billed}.",

@@ -5,18 +5,19 @@ from __future__ import annotations
 from datetime import date
 from functools import cache
 from itertools import groupby
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
 from gridpact.community.actions.issuance.period_facts import store_inferred_facts
 from gridpact.community.agents import read_instructions, send_instructions
-from gridpact.community.membership.changes import (
-    describe_differences,
-    warn_about_billing,
-    warn_about_past_days,
-)
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.ended_holdings import read_ended_holdings, save_ended_holdings
+from gridpact.community.database.members import save_members
+from gridpact.community.database.timeline import save_tariffs
+from gridpact.community.membership.changes import describe_differences, warn_about_past_days
 from gridpact.community.membership.column_mapping import read_mappings, remember_mapping
-from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.identity import identify_members
 from gridpact.community.membership.invoice_details import describe_obstacles
@@ -25,15 +26,20 @@ from gridpact.community.membership.mandates import read_debited_mandates
 from gridpact.community.membership.recovery import recover_members
 from gridpact.community.membership.table import read_members
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.ended_own_prices import warn_about_ended_prices
+from gridpact.community.periods.ended_holdings import (
+    compare_holdings,
+    list_priced_ended_days,
+    plan_records,
+)
 from gridpact.community.periods.issue_log import read_closed_bills, require_issued
+from gridpact.community.periods.open_differences import correct_open_tariffs
 from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import describe_waiting_days, find_stale_days
 from gridpact.community.trading.connections import write_buses
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import DayRange, Message
 from gridpact.ledger.certificates.keys import listed_key, zone_key
 from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
 from gridpact.ledger.days.types import ReportDay, SetMembership, SettleDay
@@ -46,10 +52,12 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from pathlib import Path
 
+    from gridpact.community.database.ended_holdings import EndedHoldings
     from gridpact.community.member_types import Member, Person
     from gridpact.community.membership.column_mapping import ColumnMapping, ColumnQuestion
     from gridpact.community.membership.table import MemberTable, TableEntry
     from gridpact.community.office import Office, Task
+    from gridpact.community.tariffs.steps import TariffSteps
     from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -75,6 +83,12 @@ class Update(NamedTuple):
     mapping: ColumnMapping | None = None
     """The chosen meanings of the table's columns, which are remembered."""
     questions: Sequence[ColumnQuestion] = ()
+    ended: Mapping[str, EndedHoldings] = MappingProxyType({})
+    """The members' metering points on ended days, before the change."""
+    tariffs: Mapping[str, TariffSteps] | None = None
+    """The billed tariffs, if the update corrects them."""
+    unused: Sequence[str] = ()
+    """The names of the table's columns that are not read."""
 
     @property
     def corrections(self) -> list[str]:
@@ -106,12 +120,13 @@ def update_of(office: Office, path: Path, columns: Mapping[str, str] | None = No
         remembered=read_mappings(office.folder),
     )
     people = identify_entries(office, known, table.entries)
-    update = plan_update(office, known, people, table.entries)
+    update = plan_update(correct_open_tariffs(office), known, people, table.entries)
     return update._replace(
         remarks=[*_warn_about_table(office, table, people), *update.remarks],
         obstacles=list_obstacles(office, people),
         mapping=table.mapping,
         questions=table.questions,
+        unused=table.unused,
     )
 
 
@@ -184,10 +199,9 @@ def plan_update(
     moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
     touched = {*plants, *moves, *with_new_terms}
     waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
-    unapplied = [
-        *warn_about_past_days(office, before, people),
-        *warn_about_ended_prices(office, [p for p in people if p.id in with_new_terms]),
-    ]
+    ended = plan_records(office, known, people)
+    asked, ended_remarks = _check_ended_days(office, known, people, ended)
+    unapplied = [*warn_about_past_days(office, before, people, asked), *ended_remarks]
     return Update(
         people=people,
         joined=[_describe_new(person.member) for person in people if person.id not in before],
@@ -211,7 +225,33 @@ def plan_update(
         tasks=tasks,
         buses=buses,
         instructions=instructions,
+        ended=ended,
+        tariffs=office.planned_tariffs,
     )
+
+
+def _check_ended_days(
+    office: Office,
+    known: Sequence[Person],
+    people: Sequence[Person],
+    ended: Mapping[str, EndedHoldings],
+) -> tuple[set[str], list[Message]]:
+    """Return the members whose ended days a question covers, and a remark on each new one."""
+    if not ended:
+        return set(), []
+    records, days = read_ended_holdings(office.folder) | ended, list_priced_ended_days(office)
+    before, after = (compare_holdings(records, group, days) for group in (known, people))
+    remarks = [
+        Message(
+            "The change to {name} reaches days that have ended: {days}. You will be asked whether "
+            "to bill their difference.",
+            name=person.member.name,
+            days=DayRange(min(after[person.id]), max(after[person.id])),
+        )
+        for person in people
+        if person.id in ended and person.id in after
+    ]
+    return {*before, *after}, remarks
 
 
 def identify_entries(
@@ -252,10 +292,6 @@ def _warn_about_table(
 ) -> list[str | Message | Problem]:
     members = [person.member for person in people[: len(table.entries)]]
     warnings: list[str | Message | Problem] = [*table.warnings]
-    if table.unused:
-        warnings.append(
-            Message("columns that are not used: {columns}", columns=", ".join(table.unused))
-        )
     unnumbered = [
         f"{member.name} {member.party.id}"
         for member, entry in zip(members, table.entries, strict=True)
@@ -272,8 +308,7 @@ def _warn_about_table(
                 "metering points without any readings so far: {points}", points="; ".join(unread)
             )
         )
-    warnings += warn_about_billing(office.settings, members)
-    return [*warnings, *get_mode(office).warn_about_prices(members)]
+    return warnings
 
 
 def apply_update(office: Office, update: Update, key: SigningKey) -> None:
@@ -284,7 +319,12 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
         store_inferred_facts(office)
     if update.mapping:
         remember_mapping(office.folder, update.mapping)
-    write_people(office.folder, update.people)
+    stored = read_people(office.folder)
+    with write_database(office.folder) as db:
+        save_members(db, update.people, stored)
+        save_ended_holdings(db, update.ended)
+        if update.tariffs is not None:
+            save_tariffs(db, update.tariffs)
     if update.buses:
         write_buses(office.folder, update.buses)
     office.finish(key)

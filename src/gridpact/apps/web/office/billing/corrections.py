@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from decimal import Decimal
 from typing import Any
 
 from litestar import Response, get, post
@@ -17,14 +16,11 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.views.corrections import (
-    EndedPrices,
-    compare_ended_prices,
     list_differences,
-    list_periods_with_ended_prices,
     list_waiting_rows,
 )
 from gridpact.core.errors import InputError
-from gridpact.core.text.translation import DayRange, Translator
+from gridpact.core.text.translation import DayRange
 
 PATH = "/office/corrections"
 
@@ -90,26 +86,6 @@ def withdraw_row(request: WebRequest, number: FromPath[int]) -> Redirect:
     return redirect(request, PATH, perform(request, WithdrawManualRow(number)).summary)
 
 
-def _suggest_row(request: WebRequest, ended: EndedPrices, period: str) -> dict[str, str]:
-    """Return the form's values for the ended days of the member that the query names."""
-    context, query = get_context(request), request.query_params
-    for item in ended.amounts:
-        if (item.member, item.kind) == (query.get("member"), query.get("kind")):
-            settings = context.community.read().office.settings
-            text = Translator(settings.language, settings.country).gettext(
-                "Price correction, {days}", days=DayRange(ended.days[0], ended.days[-1])
-            )
-            amount = "" if item.net_cents is None else str(Decimal(item.net_cents).scaleb(-2))
-            return {
-                "member": item.member,
-                "kind": item.kind,
-                "text": text,
-                "amount": amount.replace(".", context.translator.decimal_symbol),
-                "row_period": period,
-            }
-    return {}
-
-
 def _render_page(request: WebRequest, form: Form) -> Response[str]:
     snapshot = get_context(request).community.read()
     office, settings = snapshot.office, snapshot.office.settings
@@ -127,10 +103,6 @@ def _render_page(request: WebRequest, form: Form) -> Response[str]:
         key=lambda option: option[1].casefold(),
     )
     differences = list_differences(office, period) if period else []
-    ended = compare_ended_prices(office, period)
-    others = set(list_periods_with_ended_prices(office) if ended.days else ()) - {period}
-    if request.method == "GET":
-        form.values |= _suggest_row(request, ended, period)
     return render(
         request,
         "office/billing/corrections.html",
@@ -141,7 +113,5 @@ def _render_page(request: WebRequest, form: Form) -> Response[str]:
         closed=closed,
         members=members,
         differences=differences,
-        ended=ended,
-        other_ended=[(name, days) for name, days in reversed(closed) if name in others],
         page=select_page(request, list_waiting_rows(office), lambda row: f"{row.name} {row.text}"),
     )

@@ -1,0 +1,122 @@
+"""The action that gives a changed value its first day."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from gridpact.community.actions.settings_file import (
+    SettingsText,
+    check_settings,
+    edit_settings,
+    read_settings_text,
+    save_settings,
+)
+from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.members import save_members
+from gridpact.community.database.period_facts import FEES, PRICES
+from gridpact.community.database.timeline import save_timeline
+from gridpact.community.findings import build_stop
+from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.timeline import get_timeline, list_dates
+from gridpact.community.views.timeline_questions import list_timeline_questions
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.membership.timeline import Entry
+    from gridpact.community.office import Office
+
+
+class DatedValue(NamedTuple):
+    """The settings or the members once a value has its first day."""
+
+    settings: SettingsText | None
+    people: list[Person]
+
+
+@dataclass(frozen=True)
+class SetFirstDay(Action[DatedValue, None]):
+    """Answer from which day a value holds that was changed without a date."""
+
+    key: str
+    """The value's key in the settings, such as `prices.shared`, or `vat:ID` for a member."""
+    day: date
+    name = "first-day"
+    finishes_first = True
+    title = Message("Entering the first day of a value")
+
+    def plan(self, office: Office, today: date) -> Plan[DatedValue]:
+        """Write the accepted value before the day, and the new one from it."""
+        undated = get_timeline(office).undated
+        if (entry := undated.get(self.key)) is None:
+            text = Message("No first day is missing for {key}.", key=self.key)
+            raise build_stop("question_not_open", [Problem("", text)])
+        if not FIRST_DATE <= self.day <= LAST_DATE:
+            text = Message("{day} is not a possible first day. Check the year.", day=self.day)
+            raise InputError([Problem("day", text)])
+        digest = compute_digest(entry.value)
+        if not entry.path:
+            statuses = {day: str(value) for day, value in self._list_steps(office, entry).items()}
+            member = self.key.partition(":")[2]
+            people = [
+                replace(p, member=p.member.with_vat_timeline(statuses)) if p.id == member else p
+                for p in read_people(office.folder)
+            ]
+            return Plan(DatedValue(None, people), (), digest, member, needs_key=False)
+        try:
+            settings = self._edit(office, [entry])
+        except InputError:
+            if entry.fact != PRICES:
+                raise
+            # Both prices have changed, and one alone would cross the other's earlier value.
+            settings = self._edit(office, [e for e in undated.values() if e.fact == PRICES])
+        return Plan(DatedValue(settings, []), (), digest)
+
+    def apply(self, session: Session, preview: DatedValue) -> ActionOutcome[None]:
+        """Store the dates, and settle the unbilled days that get another price."""
+        office = session.office
+        is_fee = get_timeline(office).undated[self.key].fact == FEES
+        if preview.settings:
+            save_settings(office, preview.settings, session.key, session.progress)
+        else:
+            self._save_status(office, preview.people)
+        findings = [question.finding for question in list_timeline_questions(office)]
+        summary = Message("The new value of {key} holds from {day}.", key=self.key, day=self.day)
+        return ActionOutcome(None, summary, [*(check_fees(office) if is_fee else ()), *findings])
+
+    def _save_status(self, office: Office, people: list[Person]) -> None:
+        # A status that has always held has no dates, and would be asked about again.
+        [status] = (p.member.vat_timeline for p in people if p.id == self.key.partition(":")[2])
+        values, stored = get_timeline(office).values, read_people(office.folder)
+        with write_database(office.folder) as db:
+            save_members(db, people, stored)
+            save_timeline(db, values | {self.key: status})
+
+    def _edit(self, office: Office, entries: list[Entry]) -> SettingsText:
+        stored = read_settings_text(office.folder)
+        changes = {entry.path: self._list_steps(office, entry) for entry in entries}
+        edited = SettingsText(edit_settings(stored.text, changes), stored.version)
+        check_settings(office, edited)
+        return edited
+
+    def _list_steps(self, office: Office, entry: Entry) -> dict[date, float | str]:
+        settings, accepted = office.settings, get_timeline(office).values[entry.key]
+        periods = {settings.period(min(office.entries.days)), *office.issued_periods()}
+        start = min(settings.days_of(period)[0] for period in periods)
+        earlier = [day for day in list_dates(accepted) if day < self.day] or [start]
+        old = {day: entry.get_value(accepted, day) for day in earlier if day < self.day}
+        later = [day for day in sorted(list_dates(entry.value))[1:] if day > self.day]
+        new = {day: entry.get_value(entry.value, day) for day in later}
+        new[self.day] = entry.get_value(entry.value, FIRST_DATE)
+        if all(value is None for value in old.values()):  # There was no such fee or tariff.
+            old = {}
+        return {day: value or 0 for day, value in (old | new).items()}

@@ -1,0 +1,160 @@
+"""The timeline: every price, fee and VAT status that the settings or the members may leave undated.
+
+A value without a date can mean the past or the future. So the office keeps the values that it last
+accepted, and an undated change of one is not accepted until somebody names its first day.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.period_facts import FEES, PRICES, TARIFF, VAT
+from gridpact.community.database.timeline import Value, read_stored_tariffs, read_timeline
+from gridpact.community.database.versions import read_version
+from gridpact.community.membership.directory import read_people
+from gridpact.community.tariffs.steps import TariffSteps, convert_tariffs, replace_days
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from gridpact.community.member_types import Holding
+    from gridpact.community.office import Office
+
+
+class Entry(NamedTuple):
+    """One value of the timeline."""
+
+    key: str
+    path: tuple[str, ...]
+    """Its place in the settings; empty for a member's VAT status."""
+    fact: str
+    """The name under which a correction applies it."""
+    subject: Message
+    value: Value
+    since: date | None
+    """The first settled day that depends on it, if there is one."""
+    has_gap: bool = False
+    """Whether it has no value before its first date. Otherwise the first value applies earlier."""
+
+    def get_value(self, value: Value, day: date) -> float | str | None:
+        """Return what one of this entry's values says about a day."""
+        if isinstance(value, int | float | str):
+            return value or None if self.fact == FEES else value
+        started = [first_day for first_day in value if first_day <= day]
+        if not started and self.has_gap:
+            return None
+        return self.get_value(value[max(started, default=min(value))], day)
+
+    def is_undated_change(self, accepted: Value) -> bool:
+        """Return whether the value differs from the accepted one on days that it does not name."""
+        if self.since is None or self.value == accepted:
+            return False
+        first_named = min(list_dates(self.value), default=date.max)
+        if self.has_gap and not isinstance(self.value, int | float):
+            return False
+        return any(
+            self.get_value(accepted, day) != self.get_value(self.value, day)
+            for day in (self.since, *list_dates(accepted))
+            if self.since <= day < first_named
+        )
+
+
+class Timeline(NamedTuple):
+    """The settings and the members, compared with the accepted timeline."""
+
+    values: dict[str, Value]
+    """The values that are accepted, or will be with the next change."""
+    undated: dict[str, Entry]
+    """The entries whose first day is missing, by key."""
+    tariffs: dict[str, TariffSteps]
+    """The prices at which the tariffs are billed."""
+
+
+def list_dates(value: Value) -> list[date]:
+    """Return the first days of a value's steps; a plain value has none."""
+    return [] if isinstance(value, int | float | str) else list(value)
+
+
+def get_timeline(office: Office) -> Timeline:
+    """Return the timeline of the present settings and members."""
+    inputs = office.settings, read_version(office.folder)
+    latest = office.entries.results.get("timeline")
+    if latest is None or latest[0] != inputs:
+        latest = office.entries.results["timeline"] = inputs, _compare(office)
+    timeline: Timeline = latest[1]
+    return timeline
+
+
+def get_tariffs(office: Office) -> Mapping[str, TariffSteps]:
+    """Return the prices at which the tariffs are billed, or would be by a plan."""
+    planned = office.planned_tariffs
+    return get_timeline(office).tariffs if planned is None else planned
+
+
+def _compare(office: Office) -> Timeline:
+    accepted, stored = read_timeline(office.folder), read_stored_tariffs(office.folder)
+    timeline = Timeline({}, {}, convert_tariffs(office.settings.tariffs))
+    periods = list(map(office.settings.days_of, office.issued_periods()))
+    for entry in _list_entries(office):
+        is_tariff = entry.fact.startswith(TARIFF)
+        # Members have paid the common price for a tariff that the settings lacked.
+        old = accepted.get(entry.key, {} if is_tariff and accepted else entry.value)
+        if entry.is_undated_change(old):
+            timeline.undated[entry.key] = entry
+        timeline.values[entry.key] = old if entry.key in timeline.undated else entry.value
+        if is_tariff and accepted and entry.since:
+            name = entry.path[-1]
+            steps, billed = timeline.tariffs.get(name, ()), stored.get(name, ())
+            for first_day, last_day in periods:
+                steps = replace_days(steps, billed, first_day, last_day)
+            timeline.tariffs[name] = billed if entry.key in timeline.undated else steps
+    return timeline
+
+
+def _list_entries(office: Office) -> Iterator[Entry]:
+    settings, days = office.settings, list(office.entries.days)
+    # Markets and contracts have prices of their own.
+    priced = [] if settings.has_contracts else list(filter(settings.has_own_prices, days))
+    people = [person for person in read_people(office.folder) if not person.is_forgotten]
+
+    def build(
+        path: tuple[str, ...], fact: str, subject: Message, value: Value, since: date | None
+    ) -> Entry:
+        has_gap = fact == FEES or fact.startswith(TARIFF)
+        return Entry(".".join(path), path, fact, subject, value, since, has_gap)
+
+    prices, first_day, first_priced = settings.prices, _find_first(days), _find_first(priced)
+    subject = Message("Price for consumers")
+    yield build(("prices", "shared"), PRICES, subject, prices.shared, first_priced)
+    subject = Message("Price for producers")
+    yield build(("prices", "delivered"), PRICES, subject, prices.delivered, first_priced)
+    for key, timed in settings.time_of_day.items():
+        subject = Message("Price for producers in “{name}”", name=timed.label)
+        since = _find_first(priced, min(timed.shared))
+        yield build(("time_of_day", key, "delivered"), PRICES, subject, timed.delivered, since)
+    subject = Message("Monthly fee")
+    yield build(("prices", "fee_per_month"), FEES, subject, prices.fee_per_month, first_day)
+    yield build(("vat",), VAT, Message("VAT of the community"), settings.vat, first_day)
+    holdings = [item for person in people for item in person.member.holdings if item.tariff]
+    for name in dict.fromkeys([*settings.tariffs, *(item.tariff for item in holdings)]):
+        since = _find_first(priced, _find_start(item for item in holdings if item.tariff == name))
+        subject, price = Message("Tariff “{name}”", name=name), settings.tariffs.get(name, {})
+        yield build(("tariffs", name), f"{TARIFF}{name}", subject, price, since)
+    for person in people:
+        member, key = person.member, f"{VAT}:{person.id}"
+        # A buyer's status matters only for the reverse charge between members.
+        start = _find_start(h for h in member.holdings if h.gives or settings.has_contracts)
+        subject = Message("VAT of {name}", name=member.name)
+        yield Entry(key, (), key, subject, member.vat_timeline, _find_first(days, start))
+
+
+def _find_start(holdings: Iterable[Holding]) -> date:
+    return min((holding.first_day for holding in holdings), default=date.max)
+
+
+def _find_first(days: list[date], start: date = FIRST_DATE) -> date | None:
+    """Return the later of `start` and the first settled day, or None if it is after the last."""
+    return max(days[0], start) if days and start <= days[-1] else None

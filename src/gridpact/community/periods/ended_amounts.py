@@ -1,0 +1,195 @@
+"""The amounts that correct days which have ended, calculated from the ledger's bill lines.
+
+A bill line names no metering point. It belongs to those of its member's points that had its price,
+and can be corrected if they all get the same holder and the same price.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.bill_items import get_day, get_energy_wh
+from gridpact.community.member_types import key_of
+from gridpact.community.periods.bill_lines import BillLines
+from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.ended_holdings import select_held
+from gridpact.community.periods.issue_log import read_closed_bills
+from gridpact.community.periods.series import Series
+from gridpact.community.readings.day_prices import get_settled_prices
+from gridpact.community.tariffs.steps import get_tariff_price
+from gridpact.core.units import money_nano
+from gridpact.markets.sharing.days.pricing import get_window_name
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.member_types import Holding
+    from gridpact.community.office import Office
+    from gridpact.community.periods.billing import Kind
+    from gridpact.community.readings.day_prices import DayPrices
+    from gridpact.community.tariffs.steps import TariffSteps
+
+
+class Parcel(NamedTuple):
+    """A member's energy of one day at one price, as the ledger has settled it."""
+
+    day: date
+    kind: Kind
+    window: str
+    """The key of its price by time of day, or empty."""
+    price_micro: int
+
+
+class EndedTerms:
+    """The members' holdings, the tariffs and the common prices by which ended days are billed."""
+
+    def __init__(
+        self,
+        holdings: Mapping[str, Sequence[Holding]],
+        tariffs: Mapping[str, TariffSteps],
+        prices: Mapping[date, DayPrices],
+    ) -> None:
+        self.tariffs, self.prices = tariffs, prices
+        self._holders: dict[str, list[tuple[str, Holding]]] = defaultdict(list)
+        for member, items in holdings.items():
+            for holding in items:
+                self._holders[key_of(holding.point)].append((member, holding))
+
+    def list_holders(self, point: str, day: date) -> list[tuple[str, int | None]]:
+        """Return a point's holders on a day, each with its price; None is the common price."""
+        return [
+            (member, get_tariff_price(self.tariffs.get(h.tariff, ()), day) if own is None else own)
+            for member, h in self._holders[key_of(point)]
+            for own in (h.price_micro_per_kwh,)
+            if h.first_day <= day <= h.last_day
+        ]
+
+
+class EndedAmounts(NamedTuple):
+    """The changes of members' documents."""
+
+    net_nano: Counter[tuple[Series, date]]
+    """The amounts by which the documents' totals rise, by series and day."""
+    unknown: set[tuple[Series, date]]
+    """The series and days whose amounts the bill lines do not tell."""
+
+
+def compare_terms(
+    office: Office,
+    settled: Mapping[str, Sequence[Holding]],
+    before: EndedTerms,
+    after: EndedTerms,
+) -> EndedAmounts:
+    """Return the amounts that other terms change on the days of their prices.
+
+    Args:
+        settled: the holdings as the ledger has settled them, for the members to compare.
+    """
+    amounts = EndedAmounts(Counter(), set())
+    common = {day: prices for day in before.prices if (prices := get_settled_prices(office, day))}
+    for member, parcel, energy_wh in _read_parcels(office, settled, common):
+        day, sources = parcel.day, _find_sources(settled[member], parcel, common[parcel.day])
+        old, new = (
+            [terms.list_holders(h.point, day) for h in sources] for terms in (before, after)
+        )
+        uses_common = any(price is None for holders in new for _, price in holders)
+        if old == new and not (uses_common and _has_other_price(parcel, before, after)):
+            continue
+        results = [
+            _choose_payer(parcel, sources, holders, common[day], terms.prices[day])
+            for holders, terms in ((old, before), (new, after))
+        ]
+        if results[0] and results[1]:
+            for sign, (payer, price) in ((-1, results[0]), (1, results[1])):
+                key = Series(payer, parcel.kind), day
+                amounts.net_nano[key] += sign * money_nano(price, energy_wh)
+        else:
+            payers = {payer for holders in (*old, *new) for payer, _ in holders}
+            amounts.unknown.update((Series(payer, parcel.kind), day) for payer in payers)
+    return amounts
+
+
+def _read_parcels(
+    office: Office, members: Collection[str], days: Collection[date]
+) -> Iterator[tuple[str, Parcel, int]]:
+    """Yield the members' settled energy of some days, in Wh."""
+    settings, closed = office.settings, read_closed_bills(office)
+    # Corrections of these days may be on any later bill.
+    later = [name for name in closed if settings.days_of(name)[1] >= min(days)]
+    periods = set(map(settings.period, days))
+    with office.ledger() as store:
+        index = BillLines(store, office, closed)
+        for member in members:
+            lines = [line for name in later for line in index.list_invoiced(member, name)]
+            lines += (line for name in periods for line in index.list_corrections(member, name))
+            # A reversal must cancel its line first, since both may have a price that is gone.
+            energies: Counter[Parcel] = Counter()
+            for line in lines:
+                if line.kind in KINDS and (day := get_day(line)) in days:
+                    price = line.price_sum_micro_per_kwh // 2
+                    parcel = Parcel(day, KINDS[line.kind], get_window_name(line), price)
+                    energies[parcel] += get_energy_wh(line)
+            yield from ((member, parcel, wh) for parcel, wh in energies.items() if wh)
+
+
+def _find_sources(holdings: Sequence[Holding], parcel: Parcel, common: DayPrices) -> list[Holding]:
+    """Return the metering points from which a parcel's energy can come."""
+    points = [
+        holding
+        for holding in select_held(holdings, parcel.day)
+        if (holding.takes if parcel.kind == "invoice" else holding.gives)
+    ]
+    is_common = parcel.price_micro == _list_prices(common, parcel.kind).get(parcel.window)
+    fitting = [
+        holding
+        for holding in points
+        if (holding.price_micro_per_kwh is None and is_common)
+        or (holding.price_micro_per_kwh == parcel.price_micro and not parcel.window)
+    ]
+    return fitting or points
+
+
+def _has_other_price(parcel: Parcel, before: EndedTerms, after: EndedTerms) -> bool:
+    old, new = before.prices[parcel.day], after.prices[parcel.day]
+    return _list_hours(old) != _list_hours(new) or (
+        _list_prices(old, parcel.kind) != _list_prices(new, parcel.kind)
+    )
+
+
+def _choose_payer(
+    parcel: Parcel,
+    sources: Sequence[Holding],
+    holders: Sequence[Sequence[tuple[str, int | None]]],
+    settled: DayPrices,
+    prices: DayPrices,
+) -> tuple[str, int] | None:
+    """Return the member and the price for a parcel, or None if it would have to be divided."""
+    choices = set()
+    for source, own in zip(sources, holders, strict=True):
+        if len(own) != 1:  # Without this point, all others would have got different shares.
+            return None
+        [(member, price)] = own
+        if price is None:
+            # Energy at an own price is not divided by time of day.
+            hours = _list_hours(settled) if source.price_micro_per_kwh is None else []
+            if prices.timed and _list_hours(prices) != hours:
+                return None
+            price = _list_prices(prices, parcel.kind)[parcel.window if prices.timed else ""]
+        choices.add((member, price))
+    return choices.pop() if len(choices) == 1 else None
+
+
+def _list_prices(prices: DayPrices, kind: Kind) -> dict[str, int]:
+    """Return a day's prices by time window; the empty name stands for all other hours."""
+    is_sale = kind == "self_billed"
+    return {"": prices.delivered if is_sale else prices.shared} | {
+        item.name: item.paid_micro_per_kwh if is_sale else item.price_micro_per_kwh
+        for item in (prices.timed.windows if prices.timed else ())
+    }
+
+
+def _list_hours(prices: DayPrices) -> list[tuple[str, int, int]]:
+    windows = prices.timed.windows if prices.timed else ()
+    return [(item.name, item.start_s, item.end_s) for item in windows]

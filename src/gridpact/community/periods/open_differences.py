@@ -1,0 +1,91 @@
+"""The differences between the timeline and all invoiced periods, and the answers to them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.answers import LEAVE, Answer, read_answers
+from gridpact.community.database.period_facts import FEES, TARIFF
+from gridpact.community.ledger_days import find_first_correctable_day
+from gridpact.community.membership.timeline import get_tariffs
+from gridpact.community.periods.differences import Difference, compare_tariffs, list_differences
+from gridpact.community.periods.fee_rows import list_fee_differences
+from gridpact.community.tariffs.steps import convert_tariffs, replace_days
+from gridpact.energy.tables.calendar import LAST_DATE
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.office import Office
+    from gridpact.community.periods.facts import BillingFacts
+
+BILL = "bill"
+"""The answer that bills a difference with the next documents."""
+
+
+def find_differences(facts: BillingFacts, *, are_left: bool = False) -> dict[str, list[Difference]]:
+    """Return by invoiced period, in order, the differences that wait for an answer.
+
+    Args:
+        are_left: return those instead that were left as invoiced.
+    """
+    answers, differences = read_answers(facts.office.folder), {}
+    for period in sorted(facts.closed, key=facts.office.settings.days_of):
+        if own := [
+            item
+            for item in list_differences(facts, period, is_quick=True)
+            if is_left(answers, period, item) == are_left
+            and (item.fact != FEES or _changes_fees(facts, period))
+        ]:
+            differences[period] = own
+    return differences
+
+
+def build_answers(
+    differences: Mapping[str, Sequence[Difference]], answer: str, author: str, today: date
+) -> Iterator[Answer]:
+    """Yield the same answer for each difference of each period."""
+    for period, items in differences.items():
+        for item in items:
+            yield Answer(f"{period}:{item.fact}", item.member, item.values, answer, author, today)
+
+
+def correct_open_tariffs(office: Office) -> Office:
+    """Return the community with the settings' tariffs on all days that can be settled again.
+
+    Periods that were left as invoiced keep theirs.
+    """
+    settings, billed = office.settings, get_tariffs(office)
+    present, answers = convert_tariffs(settings.tariffs), read_answers(office.folder)
+    tariffs, first_day = dict(billed), find_first_correctable_day(office)
+    for name, steps in billed.items():
+        tariffs[name] = replace_days(steps, present.get(name, ()), first_day, LAST_DATE)
+    for period in office.issued_periods() if tariffs != billed else ():
+        for item in compare_tariffs(office, period):
+            if is_left(answers, period, item):
+                name = item.fact.removeprefix(TARIFF)
+                tariffs[name] = replace_days(tariffs[name], billed[name], *settings.days_of(period))
+    return office if tariffs == billed else office.with_tariffs(tariffs)
+
+
+def is_left(answers: Mapping[str, Answer], period: str, item: Difference) -> bool:
+    """Return whether somebody has decided that a period keeps its side of a difference."""
+    answer = answers.get(f"{period}:{item.fact}")
+    return answer is not None and (answer.answer, answer.value) == (LEAVE, item.values)
+
+
+def _changes_fees(facts: BillingFacts, period: str) -> bool:
+    """Return whether the present fees would change a member's, which a moved date may not."""
+    days, schedules = facts.list_days(period), (facts.get(period), facts.get_present(period))
+    for member, person in facts.people.items():
+        billed = list(facts.select_fees(member, period))
+        old, new = (
+            sum(
+                row.amount_nano for row in list_fee_differences(person.member, s.fees, days, billed)
+            )
+            for s in schedules
+        )
+        if old != new:
+            return True
+    return False

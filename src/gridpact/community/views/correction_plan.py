@@ -1,0 +1,254 @@
+"""The changes and the amounts that follow from billing some differences of invoiced periods."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from datetime import date
+from functools import cache, partial
+from itertools import groupby, product
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from gridpact.community.database.ended_holdings import EndedHoldings, read_ended_holdings
+from gridpact.community.database.manual_rows import ManualRow
+from gridpact.community.database.period_facts import MEMBER, PRICES, TARIFF, PeriodFacts
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import plan_enrolment
+from gridpact.community.membership.timeline import get_tariffs
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET
+from gridpact.community.periods.differences import adopt_settings, find_price_changes
+from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.ended_amounts import EndedAmounts, EndedTerms, compare_terms
+from gridpact.community.periods.ended_holdings import (
+    adopt_holdings,
+    complete_record,
+    list_priced_ended_days,
+)
+from gridpact.community.periods.series import Series
+from gridpact.community.readings.day_prices import PriceRule
+from gridpact.community.readings.settlement import plan_settlement
+from gridpact.community.readings.staleness import simulate
+from gridpact.community.tariffs.steps import convert_tariffs, replace_days
+from gridpact.community.views.corrections import iterate_adjustments
+from gridpact.core.text.translation import DayRange, Message, Translator
+from gridpact.core.units import NANO_PER_CENT, PERMILLE, floor_divide
+from gridpact.ledger.days.types import MemberDay, member_day_key
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gridpact.community.office import Office, Task
+    from gridpact.community.periods.billing import Kind
+    from gridpact.community.periods.differences import Difference
+    from gridpact.community.periods.facts import BillingFacts
+    from gridpact.community.tariffs.steps import TariffSteps
+
+
+class Amount(NamedTuple):
+    """The change that one period brings to a member's next invoice or credit note."""
+
+    period: str
+    member: str
+    name: str
+    kind: Kind
+    cents: int
+    """The amount by which the document's total rises, with VAT."""
+
+
+class MissingAmount(NamedTuple):
+    """A member's correction of ended days that a person has to calculate."""
+
+    period: str
+    member: str
+    name: str
+    kind: Kind
+    days: tuple[date, date]
+
+    @property
+    def key(self) -> str:
+        """The name under which its net amount is entered."""
+        return f"{self.period}:{self.member}" + ("" if self.kind == "invoice" else ":credit-note")
+
+    def describe(self) -> Message:
+        """Ask for the amount."""
+        return Message(
+            "{name}, {kind}, {days}: The ledger no longer has the readings. Calculate by how much "
+            "the net total must rise, or fall with a minus sign.",
+            name=self.name,
+            kind=Message("Invoice") if self.kind == "invoice" else Message("Credit note"),
+            days=DayRange(*self.days),
+        )
+
+
+@dataclass
+class CorrectionPlan:
+    """Everything that billing some differences changes."""
+
+    differences: Mapping[str, Sequence[Difference]]
+    """The differences by period."""
+    facts: dict[str, PeriodFacts] = field(default_factory=dict)
+    tariffs: dict[str, TariffSteps] = field(default_factory=dict)
+    holdings: dict[str, EndedHoldings] = field(default_factory=dict)
+    enrolment: list[Task] = field(default_factory=list)
+    settlement: list[Task] = field(default_factory=list)
+    waiting: dict[date, list[str]] = field(default_factory=dict)
+    """Open days that cannot be settled again, with the members whose readings they lack."""
+    rows: list[ManualRow] = field(default_factory=list)
+    """The corrections of ended days."""
+    missing: list[MissingAmount] = field(default_factory=list)
+    amounts: list[Amount] = field(default_factory=list)
+
+    def select(self, prefix: str) -> Iterator[tuple[str, str]]:
+        """Yield each period and the rest of the name of the facts that begin with a prefix."""
+        for period, items in self.differences.items():
+            facts = (item.fact for item in items if item.fact.startswith(prefix))
+            yield from ((period, fact.removeprefix(prefix)) for fact in facts)
+
+
+def plan_correction(
+    office: Office,
+    differences: Mapping[str, Sequence[Difference]],
+    today: date,
+    entered: Mapping[str, int] | None = None,
+) -> CorrectionPlan:
+    """Plan to bill some differences with the next documents, without writing anything.
+
+    Args:
+        entered: net amounts in cents, by the key of a `MissingAmount`.
+    """
+    plan = CorrectionPlan(differences, tariffs=dict(get_tariffs(office)))
+    before, after = get_mode(office).read_facts(), get_mode(office).read_facts()
+    for period in differences.keys() & before.closed.keys():
+        names = [item.fact for item in differences[period]]
+        plan.facts[period] = adopt_settings(before, period, names, today)
+    for period, _ in plan.select(MEMBER):  # Fees follow a handover too.
+        plan.facts[period] = replace(plan.facts[period], are_fees_final=False)
+    present = convert_tariffs(office.settings.tariffs)
+    for period, name in plan.select(TARIFF):
+        days = office.settings.days_of(period)
+        plan.tariffs[name] = replace_days(plan.tariffs[name], present.get(name, ()), *days)
+    energy = _plan_open_days(office, plan)
+    ended = _plan_ended_days(office, plan, before)
+    after.changed |= plan.facts
+    _plan_rows(plan, after, ended, entered or {})
+    for row in plan.rows:
+        last_day = row.days[1] if row.days else today
+        energy[Series(row.member, row.kind), last_day] += row.cents * NANO_PER_CENT
+    plan.amounts = list(_sum_amounts(before, after, energy))
+    return plan
+
+
+def _plan_open_days(office: Office, plan: CorrectionPlan) -> Counter[tuple[Series, date]]:
+    """Plan the transactions for the days that have not ended, and return their net amounts."""
+    people, open_days = read_people(office.folder), office.open_days()
+    periods = [period for period, _ in plan.select(PRICES)]
+    days = {day for period in periods for day in find_price_changes(office, period)}
+    if any(plan.select(TARIFF)):
+        plan.enrolment = plan_enrolment(office.with_tariffs(plan.tariffs), people)
+    # New terms also bring the tariffs that wait for days which are not invoiced.
+    days = set(open_days) if plan.enrolment else days.intersection(open_days)
+    rule = PriceRule(office, periods)
+    plan.settlement, plan.waiting = plan_settlement(office, people, days, {}, rule)
+    amounts: Counter[tuple[Series, date]] = Counter()
+    if not (days := {day for day in days if office.settings.period(day) in plan.differences}):
+        return amounts
+    relevant = {None, *map(str, days)}  # Changes of terms have no day.
+    tasks = (*plan.enrolment, *plan.settlement)
+    state, _ = simulate(office, (t for t in tasks if getattr(t.body, "day", None) in relevant))
+    for person, day in product(people, days):
+        key = member_day_key(person.id, MARKET, day.isoformat())
+        for sign, entries in ((-1, office.entries), (1, state.entries)):
+            value = entries[key].value if key in entries else None
+            for line in value.lines if isinstance(value, MemberDay) else ():
+                if kind := KINDS.get(line.kind):  # A line is positive in the member's favour.
+                    direction = -1 if kind == "invoice" else 1
+                    amounts[Series(person.id, kind), day] += sign * direction * line.amount_nano
+    return amounts
+
+
+def _plan_ended_days(office: Office, plan: CorrectionPlan, facts: BillingFacts) -> EndedAmounts:
+    """Plan the records of the days that have ended, and return their amounts."""
+    settings, ended = office.settings, list_priced_ended_days(office)
+    periods = {period for prefix in (PRICES, TARIFF, MEMBER) for period, _ in plan.select(prefix)}
+    if not (days := [day for day in ended if settings.period(day) in periods]):
+        return EndedAmounts(Counter(), set())
+    rule, stored = PriceRule(office), read_ended_holdings(office.folder)
+    old_prices = {day: prices for day in days if (prices := rule.get_billed(day))}
+    new_prices = dict(old_prices)
+    for period, _ in plan.select(PRICES):
+        changes = find_price_changes(office, period)
+        corrected = {day: changes[day][1] for day in days if day in changes}
+        new_prices |= corrected
+        if corrected:
+            recorded = plan.facts[period]
+            plan.facts[period] = replace(recorded, ended_prices=recorded.ended_prices | corrected)
+    present = {member: person.member.holdings for member, person in facts.people.items()}
+    old = {m: complete_record(office, stored.get(m), present[m], ended[-1]) for m in present}
+    names = {name for _, name in plan.select(TARIFF)}
+    plan.holdings = {m: old[m] for m in old if any(h.tariff in names for h in old[m].billed)}
+    for period, member in plan.select(MEMBER):
+        record = plan.holdings.get(member, old[member])
+        plan.holdings[member] = adopt_holdings(record, present[member], *settings.days_of(period))
+    new = old | plan.holdings
+    return compare_terms(
+        office,
+        {member: record.settled for member, record in old.items()},
+        EndedTerms({m: old[m].billed for m in old}, get_tariffs(office), old_prices),
+        EndedTerms({m: new[m].billed for m in new}, plan.tariffs, new_prices),
+    )
+
+
+def _plan_rows(
+    plan: CorrectionPlan, facts: BillingFacts, ended: EndedAmounts, entered: Mapping[str, int]
+) -> None:
+    """Add a row for each member, period and VAT rate of the ended days."""
+    settings = facts.office.settings
+    translator = Translator(settings.language, settings.country)
+    text = translator.gettext("Correction: energy, difference to the invoiced amount")
+    groups: dict[tuple[str, Series], list[date]] = defaultdict(list)
+    for series, day in sorted({*ended.net_nano, *ended.unknown}):
+        groups[settings.period(day), series].append(day)
+    for (period, series), days in groups.items():
+        member, kind, _ = series
+        parts: list[tuple[Sequence[date], int]] = []
+        if any((series, day) in ended.unknown for day in days):
+            name = facts.people[member].member.name
+            plan.missing.append(MissingAmount(period, member, name, kind, (days[0], days[-1])))
+            parts.append((days, entered.get(plan.missing[-1].key, 0)))
+        else:
+            for _, group in groupby(days, partial(facts.get_vat, series)):
+                run = list(group)
+                parts.append((run, _round(sum(ended.net_nano[series, day] for day in run))))
+        plan.rows += (
+            ManualRow(0, member, kind, text, cents, period, has_vat=True, days=(run[0], run[-1]))
+            for run, cents in parts
+            if cents
+        )
+
+
+def _sum_amounts(
+    before: BillingFacts, after: BillingFacts, energy: Mapping[tuple[Series, date], int]
+) -> Iterator[Amount]:
+    """Yield the changes of the energy, the fees and the VAT together."""
+    settings, get_vat = after.office.settings, cache(after.get_vat)
+    scaled: Counter[tuple[str, str, Kind]] = Counter()
+    for (series, day), nano in energy.items():
+        if nano and after.has_parties(series):
+            key = settings.period(day), series.member, series.kind
+            scaled[key] += nano * (PERMILLE + get_vat(series, day).rate_permille)
+    for sign, facts in ((-1, before), (1, after)):
+        for series, row in iterate_adjustments(facts):
+            key = row.adjustment.period if row.adjustment else "", series.member, series.kind
+            scaled[key] += sign * row.amount_nano * (PERMILLE + row.vat.rate_permille)
+    for (period, member, kind), total in sorted(scaled.items()):
+        if cents := _round(floor_divide(total, PERMILLE)):
+            yield Amount(period, member, after.people[member].member.name, kind, cents)
+
+
+def _round(amount_nano: int) -> int:
+    """Round to cents, away from zero, so that correcting back cancels a correction exactly."""
+    cents = floor_divide(abs(amount_nano) + NANO_PER_CENT // 2, NANO_PER_CENT)
+    return cents if amount_nano > 0 else -cents

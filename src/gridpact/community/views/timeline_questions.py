@@ -1,0 +1,175 @@
+"""The questions about the timeline: first days that are missing, and differences to invoices."""
+
+from __future__ import annotations
+
+from datetime import date
+from itertools import groupby
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.timeline import read_timeline
+from gridpact.community.database.versions import read_version
+from gridpact.community.findings import Finding, Level
+from gridpact.community.membership.timeline import get_timeline, list_dates
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import command_line
+from gridpact.community.periods.open_differences import find_differences
+from gridpact.community.question_types import Question
+from gridpact.community.readings.day_prices import describe_by_day
+from gridpact.community.views.correction_plan import CorrectionPlan, plan_correction
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import DayRange, Message, Money, join_messages, verbatim
+from gridpact.core.units import NANO_PER_CENT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gridpact.community.database.timeline import Value
+    from gridpact.community.membership.timeline import Entry
+    from gridpact.community.office import Office
+    from gridpact.community.periods.differences import Difference
+
+CORRECTION, FIRST_DAY = "correction", "first-day:"
+"""The id of the question about differences, and the prefix of those about first days."""
+
+
+class UndatedChange(NamedTuple):
+    """A value that has changed without a first day."""
+
+    key: str
+    subject: Message
+    accepted: str
+    present: str
+    first_day: date | None
+    """The first date that the new value names, if any, which is the likely answer."""
+
+
+def list_undated_changes(office: Office) -> list[UndatedChange]:
+    """Return the values whose first day is missing."""
+    timeline = get_timeline(office)
+    return [
+        UndatedChange(
+            *(key, entry.subject, _describe_value(entry, timeline.values[key])),
+            *(_describe_value(entry, entry.value), min(list_dates(entry.value), default=None)),
+        )
+        for key, entry in timeline.undated.items()
+    ]
+
+
+def list_open_differences(office: Office) -> dict[str, list[Difference]]:
+    """Return the differences of the question, by period.
+
+    There are none while a first day is missing, since that decides which periods differ. A folder
+    of an earlier release has none until its first change accepts those that it has.
+    """
+    if get_timeline(office).undated or not read_timeline(office.folder):
+        return {}
+    return find_differences(get_mode(office).read_facts())
+
+
+def list_timeline_questions(office: Office) -> list[Question]:
+    """Return the open questions about prices, tariffs, fees, VAT statuses and handovers."""
+    inputs = office.settings, read_version(office.folder)
+    latest = office.entries.results.get("timeline_questions")
+    if latest is None or latest[0] != inputs:
+        questions = [*list_first_day_questions(office), *_ask_about_differences(office)]
+        latest = office.entries.results["timeline_questions"] = inputs, questions
+    return list(latest[1])
+
+
+def list_first_day_questions(office: Office) -> list[Question]:
+    """Return a question for each value that has changed without a first day."""
+    questions = []
+    for change in list_undated_changes(office):
+        name = f"{FIRST_DAY}{change.key}"
+        text = Message(
+            "{subject}: {accepted} so far, and {present} now. From which day does that hold?",
+            subject=change.subject,
+            accepted=change.accepted,
+            present=change.present,
+        )
+        command = command_line("answer", office.folder, name, change.first_day or "YYYY-MM-DD")
+        message = join_messages(
+            " ", text, verbatim(f"Answer with `{command}`.").in_browser(verbatim(""))
+        )
+        questions.append(Question(name, Finding("first_day_missing", Level.CONFIRM, message)))
+    return questions
+
+
+def describe_differences(
+    office: Office, differences: Mapping[str, Sequence[Difference]]
+) -> Iterator[Message]:
+    """Describe each difference once for the consecutive periods that have it."""
+    spans = sorted(
+        (item.fact, item.first_day or days[0], item.last_day or days[1], item)
+        for period, items in differences.items()
+        for days in (office.settings.days_of(period),)
+        for item in items
+    )
+    for _, group in groupby(spans, lambda span: (span[0], span[3].billed, span[3].present)):
+        own = list(group)
+        _, first_day, _, item = own[0]
+        yield Message(
+            "{subject}, {days}: invoiced with {billed}, but {present} now.",
+            subject=item.subject,
+            days=DayRange(first_day, own[-1][2]),
+            billed=item.billed,
+            present=item.present,
+        )
+
+
+def describe_totals(office: Office, plan: CorrectionPlan) -> Iterator[Message]:
+    """Say how much the next invoices and credit notes change in total."""
+    for kind in ("invoice", "self_billed"):
+        amounts = [item for item in plan.amounts if item.kind == kind]
+        cents, count = sum(item.cents for item in amounts), len({item.member for item in amounts})
+        amount = Money(cents * NANO_PER_CENT, office.settings.currency)
+        if amounts and kind == "invoice":
+            yield Message(
+                "The invoices of {count} member differ by {amount}.",
+                "The invoices of {count} members differ by {amount} in total.",
+                count=count,
+                amount=amount,
+            )
+        elif amounts:
+            yield Message(
+                "The credit notes of {count} member differ by {amount}.",
+                "The credit notes of {count} members differ by {amount} in total.",
+                count=count,
+                amount=amount,
+            )
+    if count := len(plan.missing):
+        yield Message(
+            "You have to calculate {count} amount for days that have ended.",
+            "You have to calculate {count} amounts for days that have ended.",
+            count=count,
+        )
+
+
+def _ask_about_differences(office: Office) -> Iterator[Question]:
+    try:
+        if not (differences := list_open_differences(office)):
+            return
+        totals = list(describe_totals(office, plan_correction(office, differences, date.max)))
+    except InputError as error:  # For example, the tax profile has no rate for a new status.
+        text = Message(
+            "The invoiced periods cannot be compared with the settings: {reason}", reason=str(error)
+        )
+        yield Question(CORRECTION, Finding("invoiced_differently", Level.WARNING, text))
+        return
+    bill, leave = (command_line("answer", office.folder, CORRECTION, a) for a in ("bill", "leave"))
+    remedy = verbatim(
+        f"Bill the difference with the next documents with `{bill} --reason TEXT`, or leave these "
+        f"periods as invoiced with `{leave}`."
+    ).in_browser(Message("Do you want to bill the difference?"))
+    message = join_messages(" ", *describe_differences(office, differences), *totals, remedy)
+    yield Question(CORRECTION, Finding("invoiced_differently", Level.WARNING, message))
+
+
+def _describe_value(entry: Entry, value: Value) -> str:
+    """Write a value as it applies to the days for which the new one names no first day."""
+    since, first_named = entry.since or date.min, min(list_dates(entry.value), default=date.max)
+    days = sorted({since, *(day for day in list_dates(value) if since < day < first_named)})
+    values = ((day, entry.get_value(value, day)) for day in days)
+    return describe_by_day(
+        (day, f"{item:g}" if isinstance(item, float) else item or "-") for day, item in values
+    )
