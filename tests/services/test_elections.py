@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
+from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.core.model import OPEN_PHASES, Phase, Verdict
@@ -62,6 +63,8 @@ class Trade:
             await self.day(DELEGATES[0], 0)
             await engine.close()
 
+            # The day's last block holds the election. No commit waits for the follower to have it.
+            await self.network.until_equal(DELEGATES[0], FOLLOWER, wait_s=HANG_S)
             engine = await self.network.connect(FOLLOWER)
             decide = VotingWeights(1, [(name, 1) for name in DELEGATES])
             assert await engine.values([VOTING]) == [decide]
@@ -70,7 +73,7 @@ class Trade:
             await self.day(FOLLOWER, TOMORROW)
             height = (await engine.status()).height
             await engine.close()
-            return (await self.network.until_equal(height=height)).height
+            return (await self.network.until_equal(height=height, wait_s=HANG_S)).height
         finally:
             self.network.stop()
 
