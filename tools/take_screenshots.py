@@ -13,6 +13,8 @@ from pathlib import Path
 
 from playwright.sync_api import Page, sync_playwright
 
+from gridpact.node.runtime.ports import free_ports
+
 PICTURES = Path(__file__).resolve().parent.parent / "docs" / "pictures"
 GRIDPACT = (sys.executable, "-m", "gridpact")
 OFFLINE = ("--disable-background-networking", "--disable-component-update", "--disable-sync")
@@ -55,8 +57,7 @@ def resize(page: Page, size: tuple[int, int]) -> None:
 @contextmanager
 def serve_demo() -> Iterator[str]:
     """Serve the demo in real time on a free local port, and yield its address."""
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
+    (port,) = free_ports("127.0.0.1", 1)
     options = ["--demo", "--port", str(port), "--begin", "14", "--speed", "1"]
     with subprocess.Popen([*GRIDPACT, "serve", *options], stdout=subprocess.DEVNULL) as server:
         try:

@@ -1,13 +1,13 @@
 """A consortium on real CometBFT changes its validators, erases a member and upgrades its rules."""
 
 import asyncio
-import socket
 import sys
 from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
+from tests.support.daemons import find_port_pair
 from tests.support.erasure_cases import close_account, find_files, request
 from tests.support.ledger_harness import OPERATOR, UNIT, WAY, Bench, decided_by, genesis_with
 from tests.support.node_runs import read_value, wait_until
@@ -30,20 +30,10 @@ from gridpact.node.cometbft.config import read_node_id, write_node_key
 from gridpact.node.cometbft.folders import open_rpc, read_settings, write_settings
 from gridpact.node.devnet import PROGRAM, Devnet
 from gridpact.node.rpc import RemoteEngine, rpc_socket_path
-from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
 pytestmark = pytest.mark.usefixtures("cometbft")
 FOUNDERS = ["north", "east", "south", "west"]
-HOST = "127.0.0.1"
-
-
-def find_port_pair():
-    """Return a free port whose successor is free too."""
-    while True:
-        (port,) = free_ports(HOST, 1)
-        with suppress(OSError), socket.create_server((HOST, port + 1)):
-            return port
 
 
 def send(home, *transactions):

@@ -10,6 +10,7 @@ from datetime import date
 
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, SUNNY
+from tests.support.daemons import find_port_pair
 from tests.support.erasure_cases import find_files
 from tests.support.forked_starts import IS_FORKED
 from tests.support.node_runs import HOUR_S, read_phase, read_value
@@ -29,7 +30,6 @@ from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.privacy.personal_data import transactions_about
-from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
@@ -151,7 +151,7 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
     processes.wait_until(lambda: len(read_status(office).holders) == 3)
 
     nodes["coop"], candidate = tmp_path / "coop", tmp_path / "coop.candidate"
-    options = ["--name", "coop", "--engine", engine, "--port", *free_ports("127.0.0.1", 1)]
+    options = ["--name", "coop", "--engine", engine, "--port", find_port_pair()]
     run("community", "candidate", nodes["coop"], *options, "-o", candidate)
     run("proposal", "new", office, "--admit", candidate)
     for name in ("validator-2", "validator-4"):

@@ -35,6 +35,8 @@ from tests.support.mail_server import MailServer
 from tests.support.searches import search
 from tests.support.waiting import HANG_S
 
+from gridpact.node.runtime.ports import free_ports
+
 PASSWORD, PASSPHRASE = "sonnenblume 17", "a long passphrase"
 MAY, JUNE = date(2026, 5, 1), date(2026, 6, 1)
 MINUS = "\N{MINUS SIGN}"
@@ -44,8 +46,7 @@ MINUS = "\N{MINUS SIGN}"
 def setup_link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
     """Run the only command, and return the link that it prints."""
     monkeypatch.delenv("GRIDPACT_PASSPHRASE", raising=False)
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    (port,) = free_ports("127.0.0.1", 1)
     command = [sys.executable, "-m", "gridpact", "serve", "sonnfeld", "--port", str(port)]
     with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as server:
         try:

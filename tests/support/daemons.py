@@ -13,6 +13,8 @@ import pytest
 from tests.support.imap_server import HOST, PUBLIC_HOST
 from tests.support.waiting import HANG_S
 
+from gridpact.node.runtime.ports import free_ports, reserve_port
+
 DOMAIN = "sonnfeld.example"
 MESSAGES_PER_CONNECTION = 7
 """Exim answers 421 after so many messages, as providers do."""
@@ -48,9 +50,16 @@ CADDY_OPTIONS = "{\n\tadmin off\n\tauto_https disable_redirects\n\tocsp_stapling
 CADDYFILE = Path(__file__).parents[2] / "deploy" / "Caddyfile"
 
 
-def find_free_port():
-    with socket.create_server((HOST, 0)) as listener:
-        return listener.getsockname()[1]
+def find_free_port(host=HOST):
+    return free_ports(host, 1)[0]
+
+
+def find_port_pair():
+    """Return a free port whose successor is free too, as a candidate for CometBFT needs."""
+    while True:
+        port = find_free_port()
+        if reserve_port(HOST, port + 1):
+            return port
 
 
 @contextmanager
@@ -96,7 +105,7 @@ def run_smtp_server(imap_server, users):
 @contextmanager
 def run_proxy(folder, certificate, backend_port):
     """Run the Caddyfile of `deploy` with a test's certificate, and yield the public address."""
-    program, port = _find_program("caddy", "caddy"), find_free_port()
+    program, port = _find_program("caddy", "caddy"), find_free_port(PUBLIC_HOST)
     address = f"https://{PUBLIC_HOST}:{port}"
     site = f"\n{address} {{\n\tbind {PUBLIC_HOST}\n\ttls {certificate} {certificate}"
     text = CADDYFILE.read_text("utf-8").replace("\nenergie.example.org {", site)

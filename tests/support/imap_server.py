@@ -21,6 +21,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from tests.support.waiting import HANG_S
 
+from gridpact.node.runtime.ports import free_ports
+
 HOST, PASSWORD = "127.0.0.1", 'nur-für-den-"Test"'
 PUBLIC_HOST = "127.0.0.2"
 """A second name in the certificate: a loopback address that the product does not treat as local."""
@@ -77,8 +79,7 @@ class ImapServer:
             pytest.skip("dovecot-imapd is missing; install it")
         # Dovecot refuses to handle logins and mail as root.
         account = pwd.getpwuid(os.getuid()) if os.getuid() else pwd.getpwnam("nobody")
-        with socket.create_server((HOST, 0)) as listener:
-            self.port = listener.getsockname()[1]
+        (self.port,) = free_ports(HOST, 1)
         root.chmod(0o755)
         (root / "mail").mkdir()
         os.chown(root / "mail", account.pw_uid, account.pw_gid)

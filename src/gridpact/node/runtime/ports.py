@@ -9,7 +9,7 @@ import socket
 import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from random import SystemRandom
 
@@ -17,6 +17,8 @@ from gridpact.core.errors import GridpactError
 
 _RANGE = range(10_240, 32_768)
 """Ports below the ephemeral range, so that a restarting validator finds its port still free."""
+_CONNECT_S = 1.0
+"""Timeout of the connection that reserves a port, in case a firewall drops it."""
 
 UNIX_ADDRESS_MAX = 100
 """Maximum length in bytes of a path in a Unix socket address."""
@@ -138,17 +140,37 @@ class OwnerServer(ABC):
         return task
 
 
+def reserve_port(host: str, port: int) -> bool:
+    """Reserve a port for a server that starts soon, or return False if it is used or reserved.
+
+    The port is left in TCP's state TIME_WAIT, which lasts a minute on Linux and outlives this
+    process. Until then it can be bound only with SO_REUSEADDR, which servers set.
+
+    Raises:
+        OSError: the host is not an address of this machine.
+    """
+    with socket.socket() as listener:
+        try:
+            listener.bind((host, port))  # Without SO_REUSEADDR, this fails for a reserved port.
+        except OSError as error:
+            if error.errno == errno.EADDRINUSE:
+                return False
+            raise
+        # Linux lets a server take over only from a connection that had the option too.
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        listener.listen()
+        # A port that cannot be reached yet is still free, although it is not reserved.
+        with suppress(OSError), socket.create_connection(listener.getsockname(), _CONNECT_S):
+            listener.accept()[0].close()  # The end that closes first enters TIME_WAIT.
+    return True
+
+
 def free_ports(host: str, count: int) -> list[int]:
-    """Return currently unused ports; another program may still bind one first."""
+    """Return unused ports, which are reserved so that no other process chooses them meanwhile."""
     rng = SystemRandom()
     ports: list[int] = []
-    with ExitStack() as stack:
-        while len(ports) < count:
-            port = rng.choice(_RANGE)
-            probe = stack.enter_context(socket.socket())
-            try:
-                probe.bind((host, port))
-            except OSError:
-                continue
+    while len(ports) < count:
+        port = rng.choice(_RANGE)
+        if port not in ports and reserve_port(host, port):
             ports.append(port)
     return ports

@@ -20,6 +20,7 @@ from gridpact.core.codec import encode
 from gridpact.node.p2p import Limits, Member, Mesh, Reason, make_identity, write_key
 from gridpact.node.p2p.connection import GREETING, Connection, Hello, frame_on
 from gridpact.node.p2p.identity import client_context, server_context
+from gridpact.node.runtime.ports import free_ports
 
 HOST = "127.0.0.1"
 CHAIN = b"\x01" * 32
@@ -120,8 +121,9 @@ class Place:
         self.chains: dict[str, bytes] = {}
         self.versions: dict[str, int] = {}
         """Overrides for members with another chain or protocol version."""
-        self.listeners = {name: socket.create_server((HOST, 0)) for name in names}
-        self.ports = {name: listener.getsockname()[1] for name, listener in self.listeners.items()}
+        # An ephemeral port could go to an outgoing connection while its station restarts.
+        self.ports = dict(zip(names, free_ports(HOST, len(names)), strict=True))
+        self.listeners = {name: socket.create_server((HOST, self.ports[name])) for name in names}
         self.certificates: dict[str, str] = {}
         self.stations: list[Station] = []
         for name in names:
