@@ -52,10 +52,9 @@ network_fee = 5          # what the grid charges for energy from the community, 
 fee_per_month = 0        # {currency}, of each member
 
 # Every price and fee can change from a date, as in `retail = {{2026-01-01 = 32, 2027-01-01 = 29}}`.
+# If you change one without a date, `gridpact community status` asks for its first day.
 # The manual page "Prices and fees" also covers prices by time of day and more kinds of fees.
 
-# Run `gridpact community members` after a change of tariffs. `shared` and `delivered` can name
-# days as Firma does here: each day is then billed at its own price, whenever its readings come.
 [tariffs]                # cents per kWh in place of `shared` and `delivered`, by the member table's
 # Haushalt = 14          # tariff; below what others get, the community pays the difference
 # Firma = {{2026-01-01 = 13, 2027-01-01 = 15}}
