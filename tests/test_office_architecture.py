@@ -10,7 +10,7 @@ LAYERS = (
     # formats, which know nothing about a folder
     "typesetting json_lists csv_files findings demo_guard folder_lock billing_calendar",
     "invoicing",
-    "banking bill_items member_types",
+    "banking bill_items member_types question_types",
     "tariffs settings_errors settings_template",
     "settings",
     # records

@@ -116,8 +116,7 @@ def _compare(office: Office) -> Timeline:
 
 def _list_entries(office: Office) -> Iterator[Entry]:
     settings, days = office.settings, list(office.entries.days)
-    # Markets and contracts have prices of their own.
-    priced = [] if settings.has_contracts else list(filter(settings.has_own_prices, days))
+    priced = list(filter(settings.bills_own_prices, days))
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
 
     def build(
@@ -145,8 +144,8 @@ def _list_entries(office: Office) -> Iterator[Entry]:
         yield build(("tariffs", name), f"{TARIFF}{name}", subject, price, since)
     for person in people:
         member, key = person.member, f"{VAT}:{person.id}"
-        # A buyer's status matters only for the reverse charge between members.
-        start = _find_start(h for h in member.holdings if h.gives or settings.has_contracts)
+        # A buyer's status matters only for the reverse charge, which sharing does not have.
+        start = _find_start(h for h in member.holdings if h.gives or not priced)
         subject = Message("VAT of {name}", name=member.name)
         yield Entry(key, (), key, subject, member.vat_timeline, _find_first(days, start))
 

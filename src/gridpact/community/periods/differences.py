@@ -100,7 +100,7 @@ def list_differences(
 def find_price_changes(office: Office, period: str) -> dict[date, tuple[DayPrices, DayPrices]]:
     """Return the billed and the present common prices of a period's days on which they differ."""
     settings, rule = office.settings, PriceRule(office, [period])
-    days = filter(settings.has_own_prices, days_between(*settings.days_of(period)))
+    days = filter(settings.bills_own_prices, days_between(*settings.days_of(period)))
     return {
         day: (billed, present)
         for day in days
@@ -110,7 +110,7 @@ def find_price_changes(office: Office, period: str) -> dict[date, tuple[DayPrice
 
 def compare_prices(office: Office, period: str) -> Iterator[Difference]:
     """Yield the difference of a period's common prices, if there is one."""
-    if not office.settings.has_contracts and (changes := find_price_changes(office, period)):
+    if changes := find_price_changes(office, period):
         yield _describe_changes(PRICES, PRICE_SUBJECT, changes)
 
 

@@ -25,9 +25,7 @@ _DAY = timedelta(days=1)
 
 def list_priced_ended_days(office: Office) -> list[date]:
     """Return the ended days that have the office's prices, and not a market's or a contract's."""
-    settings = office.settings
-    days = [] if settings.has_contracts else list_ended_days(office)
-    return list(filter(settings.has_own_prices, days))
+    return list(filter(office.settings.bills_own_prices, list_ended_days(office)))
 
 
 def clip_holdings(

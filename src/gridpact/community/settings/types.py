@@ -128,6 +128,10 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         """Return whether a day has the prices of these settings, and not those of a market."""
         return not self.is_trading or day <= (self.sharing_until or date.min)
 
+    def bills_own_prices(self, day: date) -> bool:
+        """Return whether these prices decide a day's amounts, which a contract's price would."""
+        return self.has_own_prices(day) and not self.has_contracts
+
     def apply_terms(self, history: TermsHistory) -> Settings:
         """Return the settings with the prices and correction period of a market's terms."""
         prices = {

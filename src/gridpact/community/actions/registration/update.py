@@ -239,7 +239,7 @@ def _check_ended_days(
     """Return the members whose ended days a question covers, and a remark on each new one."""
     if not ended:
         return set(), []
-    records, days = read_ended_holdings(office.folder) | ended, list_priced_ended_days(office)
+    records, days = {**read_ended_holdings(office.folder), **ended}, list_priced_ended_days(office)
     before, after = (compare_holdings(records, group, days) for group in (known, people))
     remarks = [
         Message(
