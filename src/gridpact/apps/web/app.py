@@ -14,6 +14,7 @@ from gridpact.apps.web.assets import send_asset
 from gridpact.apps.web.data.uploads import FILES_MAX
 from gridpact.apps.web.errors import API, explain_bug, explain_http_error, explain_input_error
 from gridpact.apps.web.forms import get_form, receive_form
+from gridpact.apps.web.lost_forms import keep_lost_form
 from gridpact.apps.web.proxy import SAFE, reject_foreign
 from gridpact.apps.web.repeats import answer_repeat, record_response
 from gridpact.apps.web.request_context import SUBMISSION
@@ -69,7 +70,7 @@ def build_routes(site: Site) -> Litestar:
         [send_asset, router],
         request_class=_Request,
         before_request=_prepare_or_repeat,
-        before_send=[add_headers, record_response],
+        before_send=[add_headers, record_response, keep_lost_form],
         exception_handlers={
             HTTPException: explain_http_error,
             InputError: explain_input_error,

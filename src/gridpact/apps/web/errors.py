@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 import re
-from contextlib import suppress
 from traceback import format_exception
 from typing import Any
-from urllib.parse import urlencode
 
 from litestar import MediaType, Response
 from litestar.exceptions import HTTPException, NotAuthorizedException
-from litestar.response import Redirect
 
-from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.api.problems import input_problems, request_problems
 from gridpact.apps.web.forms import describe_effect
+from gridpact.apps.web.lost_forms import get_referrer, send_to_sign_in
 from gridpact.apps.web.proxy import ForeignRequestError
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest
@@ -26,7 +23,6 @@ from gridpact.node.client.outages import NodeDownError
 
 API = "/api/"
 STARTING = 503
-_ORIGIN = re.compile(r"^https?://[^/]*")
 _FAILED = Message("That did not work")
 _EXPLANATIONS = {
     403: Message("Your account cannot open this page."),
@@ -45,7 +41,6 @@ def render_error(
     title: Message = _FAILED,
 ) -> Response[str]:
     """Render an error page, with a link to the page from which the request came."""
-    referrer = _ORIGIN.sub("", request.headers.get("referer", ""))
     is_starting = status == STARTING and not problems
     return render(
         request,
@@ -55,7 +50,7 @@ def render_error(
         text=text,
         tone="wait" if is_starting else "bad",
         problems=problems or [],
-        back="" if is_starting else own_path(referrer),
+        back="" if is_starting else get_referrer(request),
     )
 
 
@@ -74,7 +69,7 @@ def explain_http_error(request: WebRequest, error: HTTPException) -> Response[An
     if request.url.path.startswith(API):
         return Response(request_problems(error), status_code=status, headers=error.headers)
     if isinstance(error, NotAuthorizedException):
-        return _send_to_sign_in(request)
+        return send_to_sign_in(request)
     if isinstance(error, ForeignRequestError):
         return render_error(request, error.fault.text, status, title=error.fault.title)
     if status == STARTING:
@@ -83,19 +78,6 @@ def explain_http_error(request: WebRequest, error: HTTPException) -> Response[An
         response.headers["refresh"] = "1"
         return response
     return render_error(request, _EXPLANATIONS.get(status, _UNREADABLE_REQUEST), status)
-
-
-def _send_to_sign_in(request: WebRequest) -> Redirect:
-    query = {"back": f"{request.url.path}?{request.url.query}".rstrip("?")}
-    if request.method != "GET":
-        # Many forms post to an address without a page, so the user returns to the form's page.
-        query = {"lost": "true"}
-        referrer = own_path(_ORIGIN.sub("", request.headers.get("referer", "")))
-        for path in (request.url.path, referrer):
-            with suppress(HTTPException):
-                request.app.asgi_router.handle_routing(path.partition("?")[0], "GET")
-                query |= {"back": path} if path != "/" else {}
-    return Redirect(f"/sign-in?{urlencode(query, safe='/')}", status_code=303)
 
 
 def explain_rejection(request: WebRequest, error: Exception) -> Response[Any]:

@@ -10,15 +10,18 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.cash_audit import remove_closed_controls
+from gridpact.apps.web.form_filling import fill_form
 from gridpact.apps.web.help.topics import find_help_path
 from gridpact.apps.web.navigation import find_current, list_links
-from gridpact.apps.web.request_context import SUBMISSION, TOAST, WebRequest, get_context
-from gridpact.apps.web.submissions import add_request_ids
+from gridpact.apps.web.request_context import BROWSER, SUBMISSION, TOAST, WebRequest, get_context
+from gridpact.apps.web.submissions import SECTIONS, add_request_ids
 from gridpact.apps.web.templating import build_environment
 from gridpact.apps.web.toasts import Toast
 from gridpact.core.text.translation import Message
 
 TOAST_S = 60
+_DRAFT_MARK = "<!-- draft -->"
+"""The place in `layouts/notices.html` for the notice about a draft."""
 _LAYOUTS = {None: "public", Role.MEMBER: "member"}
 """All other roles have the office's layout."""
 
@@ -50,10 +53,24 @@ def render(
         toast=None if is_refresh else context.site.toasts.pop(request.cookies.get(TOAST, "")),
         **values,
     )
+    if request.method == "GET" and not is_refresh and SECTIONS.match(context.path):
+        text = _restore_draft(request, text)
     if context.role is Role.CASH_AUDITOR:
         text = remove_closed_controls(text, request)
     text = add_request_ids(text, context.path) if context.account else text
     return Response(text, media_type=MediaType.HTML, status_code=status)
+
+
+def _restore_draft(request: WebRequest, page: str) -> str:
+    """Fill in the form that the user had sent from this page before signing in again."""
+    context, browser = get_context(request), request.cookies.get(BROWSER, "")
+    site, account = context.site, context.account
+    draft = account and site.drafts.take(account.id, browser, context.path, site.now_s())
+    if not draft:
+        return page
+    page, texts = fill_form(page, context.path, draft.action, draft.values)
+    notice = build_environment(context.words).get_template("access/draft.html")
+    return page.replace(_DRAFT_MARK, notice.render(texts=texts), 1)
 
 
 def redirect(

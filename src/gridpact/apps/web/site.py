@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.apps.web.drafts import DraftStore
 from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.rate_limit import RateLimiter
 from gridpact.apps.web.toasts import ToastStore
@@ -69,6 +70,7 @@ class Site:
     """New recovery codes by session, until the user has written them down."""
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
+    drafts: DraftStore = field(default_factory=DraftStore)
     setup: SetupProgress = field(default_factory=SetupProgress)
     currency: str = "EUR"
     is_rehearsal: bool = False

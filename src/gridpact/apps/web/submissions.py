@@ -24,7 +24,7 @@ FIELD = "request_id"
 KEPT_MAX = 2000
 """The number of responses in memory. For older forms, the log of requests has the outcome."""
 _FORM_TAG = re.compile(r'<form [^>]*method="post"[^>]*>')
-_SECTIONS = re.compile(r"/(office|me|network)(/|#|\?|$)")
+SECTIONS = re.compile(r"/(office|me|network)(/|#|\?|$)")
 """The paths that change a community. Forms that sign in or out must always be executed."""
 
 
@@ -33,7 +33,7 @@ def add_request_ids(page: str, path: str) -> str:
 
     def add(tag: re.Match[str]) -> str:
         action = re.search(r' action="([^"]*)"', tag[0])
-        if not _SECTIONS.match(action[1] if action else path):
+        if not SECTIONS.match(action[1] if action else path):
             return tag[0]
         return f'{tag[0]}<input type="hidden" name="{FIELD}" value="{token_urlsafe(16)}">'
 

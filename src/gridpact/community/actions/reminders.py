@@ -22,10 +22,11 @@ from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.periods.issue_log import require_payable
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import Records, read_records
-from gridpact.community.views.checks import check_statements, list_gap_payers
+from gridpact.community.views.checks import check_statements
 from gridpact.community.views.office_copy import REMINDERS, is_copy_required, require_copied
 from gridpact.community.views.reminders import DAYS, DAYS_MAX, Reason, plan_reminders
 from gridpact.core.errors import InputError, Problem
@@ -40,7 +41,9 @@ if TYPE_CHECKING:
 SkipReason = Reason | Literal["may_have_paid", "missing_statement"]
 REASONS: dict[SkipReason, Message] = {
     "direct_debit": Message("The next SEPA file collects it or sets it off."),
-    "unassigned_payment": Message("An unmatched payment has this amount. Match it first."),
+    "unassigned_payment": Message(
+        "An unmatched payment names this invoice or has its amount. Match it first."
+    ),
     "paid_on_account": Message(
         "The member has paid on account, which settles no seller's invoice by itself. Assign that "
         "bank entry again, to the member and to every invoice that it should pay."
@@ -65,6 +68,26 @@ def identify_reminder(reminder: Reminder) -> str:
     return compute_digest((reminder.member, reminder.items))
 
 
+def describe_uncovered(office: Office, count: int) -> Message:
+    """Say that some members may have paid, because no statement covers their deadline."""
+    last_day = read_coverage(office).last_day
+    return Message(
+        "{count} member may have paid, because no bank statement covers the due date. {extent} "
+        "Import the missing statements before you send the reminder.",
+        "{count} members may have paid, because no bank statement covers the due date. {extent} "
+        "Import the missing statements before you send the reminders.",
+        count=count,
+        extent=describe_extent(last_day),
+    )
+
+
+def describe_extent(last_day: date | None) -> Message:
+    """Say how far the imported statements reach."""
+    if last_day is None:
+        return Message("No statement is imported yet.")
+    return Message("The imported statements end on {day}.", day=last_day)
+
+
 @dataclass(frozen=True)
 class Remind(Action[Reminders, list[Reminder]]):
     """Write and record a reminder for each member with overdue invoices."""
@@ -87,8 +110,7 @@ class Remind(Action[Reminders, list[Reminder]]):
         records = read_records(office)
         due = plan_reminders(office, records, today, self.days)
         likely = set(find_suggested_members(Reconciliation(office)))
-        payers = likely | list_gap_payers(office, records, due.reminders)
-        payers |= sum_foreign_bookings(office).keys()
+        payers = likely | due.in_gap | sum_foreign_bookings(office).keys()
         if self.selected is None:
             chosen = [item for item in due.reminders if item.member not in payers]
         else:
@@ -127,6 +149,10 @@ class Remind(Action[Reminders, list[Reminder]]):
         ]
         # The letters that a gap puts in doubt are withheld, so there is nothing to confirm.
         findings += (replace(item, level=Level.WARNING) for item in check_statements(office))
+        # Scripts have always got these letters, so they are written with a warning.
+        if count := sum(letter.member in due.uncovered for letter in letters):
+            text = describe_uncovered(office, count)
+            findings.append(Finding("statement_needed", Level.WARNING, text))
         preview = Reminders(records, letters, skipped)
         return Plan(preview, findings, compute_digest(letters), needs_key=False)
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from stdnum import iban
 
-from gridpact.community.banking.items import OpenItem
-from gridpact.community.banking.returns import MANDATE_ENDED
+from gridpact.community.banking.items import BatchItem, OpenItem
+from gridpact.community.banking.returns import MANDATE_ENDED, check_returns
 from gridpact.community.banking.sepa_rules import Order, schedule
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
@@ -30,6 +30,16 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
     from gridpact.core.errors import Translatable
+
+
+class ReturnedDebit(NamedTuple):
+    """The return that affects an open amount, and the way in which the amount gets paid now."""
+
+    row: BankRow
+    is_own: bool
+    """Whether the amount's own debit came back, and not another one from the same account."""
+    next_step: Literal["debit", "ask_bank", "transfer"]
+    """With `ask_bank`, the reason is unknown, and may still allow another debit."""
 
 
 class DebitForecast:
@@ -77,6 +87,24 @@ class DebitForecast:
                         reason=row.reason,
                     )
                     yield Finding("mandate_ended", Level.WARNING, text)
+
+    def find_return(self, member_id: str, item: OpenItem) -> ReturnedDebit | None:
+        """Return the latest return of an open amount, or the one that has ended its mandate."""
+        member = self._members[member_id]
+        debits = [
+            use for use in self._debits.attempts.get(item.reference, ()) if use.item.cents > 0
+        ]
+        own = debits[-1].returned if debits else None
+        if not (item.mandate and member.mandate):
+            return ReturnedDebit(own, True, "transfer") if own else None
+        if not (row := own or self._find_final_return(member_id)):
+            return None
+        uses, account = self._list_uses(member_id), iban.compact(member.party.iban)
+        if self._debits.ask_for_reason(item, uses):
+            return ReturnedDebit(row, own is not None, "ask_bank")
+        retry = BatchItem(item.reference, item.open_cents, member.mandate.reference, account)
+        is_ruled_out = any(check_returns(retry, uses, RETRIES))
+        return ReturnedDebit(row, own is not None, "transfer" if is_ruled_out else "debit")
 
     def _list_uses(self, member_id: str) -> list[Attempt]:
         """List the debits under a member's current mandate and from its current account."""

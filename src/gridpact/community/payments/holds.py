@@ -51,9 +51,21 @@ def find_suggested_members(books: Reconciliation) -> dict[str, str]:
         scores = {item.reference: matcher.score(row, item) for item in matcher.suggest(row)}
         best = [owners[name] for name, score in scores.items() if score == max(scores.values())]
         # A return has the member's IBAN, but nothing may be open that it could be suggested for.
-        holders = [by_number[number] for number in matcher.scanner.scan(row).members]
-        members = dict.fromkeys((*best, *holders), label) | members
+        mentions = matcher.scanner.scan(row)
+        holders = [by_number[number] for number in mentions.members]
+        # One transfer may name the invoices of several members, such as a son's and his mother's.
+        named = [owners[name] for name in mentions.references if row.cents > 0]
+        members = dict.fromkeys((*best, *holders, *named), label) | members
     return members
+
+
+def find_named_references(office: Office) -> set[str]:
+    """Return the payment references that unmatched incoming transfers name."""
+    entries = entries_of(office).values()
+    if not (rows := [item.row for item in entries if item.state in PENDING and item.row.cents > 0]):
+        return set()
+    scanner = Reconciliation(office).matcher.scanner
+    return {reference for row in rows for reference in scanner.scan(row).references}
 
 
 def hold_for_unmatched(

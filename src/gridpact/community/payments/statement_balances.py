@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.continuity import Discrepancy, Movement, find_discrepancies
@@ -22,7 +23,6 @@ from gridpact.community.payments.balances import entries_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
-    from datetime import date
 
     from gridpact.community.banking.items import Balances, Statement
     from gridpact.community.database.bank import Entry
@@ -36,6 +36,25 @@ class StatementRecords(NamedTuple):
 
     balances: dict[Balances, int | None]
     sources: dict[int, Source]
+
+
+class Coverage(NamedTuple):
+    """The days for which the books have the statements of the account into which members pay."""
+
+    first_day: date
+    last_day: date | None
+    """None without any statement, and the latest possible day if none is expected."""
+    gap_end: date | None = None
+    """The last day of the latest gap between two statements."""
+
+    def has_gap_since(self, day: date) -> bool:
+        """Tell whether a payment that was made from a day on may be in a gap."""
+        return self.gap_end is not None and day <= self.gap_end
+
+    def covers(self, issued: date, due: date) -> bool:
+        """Tell whether the books would have the payment of an invoice that was paid in time."""
+        is_reached = self.last_day is not None and self.first_day <= due <= self.last_day
+        return is_reached and not self.has_gap_since(issued)
 
 
 def plan_records(
@@ -83,6 +102,26 @@ def list_discrepancies(office: Office) -> list[Discrepancy]:
     if not (balances := _read_balances(office.folder)):
         return []
     return _compare(office, balances, _read_movements(office.folder))
+
+
+def read_coverage(office: Office) -> Coverage:
+    """Return the days that the imported statements cover."""
+    own = compact(office.settings.sender.iban)
+    balances, movements = _read_balances(office.folder), _read_movements(office.folder)
+    accounts = {*movements, *(item.account for item in balances)}
+    if not accounts:
+        # Invoices without an IBAN are paid in cash, so no statement will ever come.
+        return Coverage(date.min, None if own else date.max)
+    # The statement of a savings account says nothing about the members' transfers.
+    accounts = accounts & {own, None} or accounts
+    balances = [item for item in balances if item.account in accounts]
+    days = [item.day for account in accounts for item in movements.get(account, ())]
+    days += [item.last_day for item in balances]
+    opened = min((item.opened for item in balances), default=date.max)
+    gap_ends = (item.last_day for item in list_discrepancies(office) if item.is_gap)
+    # Only an opening date tells where the statements begin; a table may have had no earlier rows.
+    first_day = opened if opened <= min(days) else date.min
+    return Coverage(first_day, max(days), max(gap_ends, default=None))
 
 
 def covers_days(office: Office, first_day: date, last_day: date) -> bool:

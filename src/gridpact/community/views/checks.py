@@ -16,6 +16,7 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import read_owners
+from gridpact.community.payments.returned_debits import check_new_attempts
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.community.readings.cancellations import describe_cancelled
@@ -31,10 +32,8 @@ from gridpact.energy.tables.calendar import days_between
 if TYPE_CHECKING:
     from gridpact.community.banking import Batch
     from gridpact.community.database.invoices import ClosedBill
-    from gridpact.community.database.reminders import Reminder
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.community.views.books.records import Records
 
 USUAL_PERIODS = 12
 """The number of earlier periods with which an amount is compared; a year has all seasons."""
@@ -80,7 +79,7 @@ def check_drafts(
     ]
 
 
-def check_batches(office: Office, batches: Iterable[Batch], today: date) -> list[Finding]:
+def check_batches(office: Office, batches: Sequence[Batch], today: date) -> list[Finding]:
     """Return the findings on the documents that SEPA batches would collect or pay out."""
     periods, members = _read_periods(office.folder), defaultdict(set)
     owners, member_ids = read_owners(office), set()
@@ -99,6 +98,7 @@ def check_batches(office: Office, batches: Iterable[Batch], today: date) -> list
         ]
     return [
         *check_pending_requests(office, member_ids),
+        *check_new_attempts(office, batches, today),
         *_check(office, members, Counter(), _list_corrected_days(office, bills, members), today),
     ]
 
@@ -138,16 +138,6 @@ def check_statements(office: Office) -> list[Finding]:
             )
             findings.append(Finding("balance_differs", Level.WARNING, text))
     return findings
-
-
-def list_gap_payers(office: Office, records: Records, reminders: Iterable[Reminder]) -> set[str]:
-    """Return the members whose payment of a reminder's invoice may be in a missing statement."""
-    ends = [item.last_day for item in list_discrepancies(office) if item.is_gap]
-    return {
-        reminder.member
-        for reminder in (reminders if ends else ())
-        if any(records.documents[item.number][2].issued <= max(ends) for item in reminder.items)
-    }
 
 
 def _list_corrected_days(

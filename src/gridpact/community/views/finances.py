@@ -24,6 +24,7 @@ from gridpact.community.payments.batches import files_for_bank, require_issued_i
 from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.statement_balances import Coverage, read_coverage
 from gridpact.community.views.books.cash_flow import BankMonth, Flows, sum_flows, summarize_month
 from gridpact.community.views.books.cash_report import CashReport, compute_cash_report
 from gridpact.community.views.books.entries import EntryRow, list_entries
@@ -116,6 +117,11 @@ class Finances:
         return booked_until(self.office)
 
     @cached_property
+    def coverage(self) -> Coverage:
+        """The days that the imported statements cover."""
+        return read_coverage(self.office)
+
+    @cached_property
     def statement_findings(self) -> list[Finding]:
         """The gaps between bank statements, and the books' differences from the bank."""
         return check_statements(self.office)
@@ -128,7 +134,7 @@ class Finances:
     @cached_property
     def likely_payers(self) -> set[str]:
         """The members to whom an unmatched bank entry may belong."""
-        return set(find_suggested_members(self.books))
+        return set(find_suggested_members(self.books)) if self.unmatched else set()
 
     @cached_property
     def reminders(self) -> list[Reminder]:
@@ -160,7 +166,9 @@ class Finances:
     def open_amounts(self) -> list[OpenAmount]:
         """The open amounts, problems first."""
         return list_open_amounts(
-            dues(self.office), self.records, self.next_files, self.reminders, self.today
+            *(dues(self.office), self.records, self.next_files, self.reminders, self.today),
+            coverage=self.coverage,
+            likely_payers=self.likely_payers,
         )
 
     @cached_property

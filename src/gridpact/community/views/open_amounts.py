@@ -9,17 +9,28 @@ from gridpact.community.payments.holds import PAYOUT_HELD
 from gridpact.community.views.reminders import LEVEL_MAX
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Container, Iterable, Sequence
     from datetime import date
 
     from gridpact.community.banking import SepaFiles
     from gridpact.community.database.reminders import Reminder
     from gridpact.community.invoicing.types import Party
     from gridpact.community.payments.balances import Due
+    from gridpact.community.payments.statement_balances import Coverage
     from gridpact.community.views.books.records import Records
 
 State = Literal[
-    "overdue", "overpaid", "held", "cancelled", "to_pay", "advanced", "open", "carried", "at_bank"
+    "overdue",
+    "may_have_paid",
+    "needs_statement",
+    "overpaid",
+    "held",
+    "cancelled",
+    "to_pay",
+    "advanced",
+    "open",
+    "carried",
+    "at_bank",
 ]
 """States of an open amount, in the order of the list."""
 
@@ -62,8 +73,15 @@ def list_open_amounts(
     planned: SepaFiles,
     reminders: Sequence[Reminder],
     today: date,
+    *,
+    coverage: Coverage,
+    likely_payers: Container[str],
 ) -> list[OpenAmount]:
-    """Return the unpaid amounts, sorted by payment state and then by size, the largest first."""
+    """Return the unpaid amounts, sorted by payment state and then by size, the largest first.
+
+    Args:
+        likely_payers: the members to whom an unmatched bank entry may belong.
+    """
     references = {item.reference for batch in planned.batches for item in batch.items}
     held = {
         problem.where.rpartition(" ")[2]
@@ -80,8 +98,15 @@ def list_open_amounts(
             state = "held"
         member, is_planned = records.owners[due.item.reference], due.item.reference in references
         level, reminder = latest.get(number, (0, None))
-        can_remind = state == "overdue" and not is_planned and level < LEVEL_MAX
-        can_remind = can_remind and (reminder is None or reminder.due < today)
+        deadline = reminder.due if reminder else due.item.due
+        is_late = state == "overdue" and not is_planned and deadline < today
+        # An opening balance has no document.
+        issued = item.document.issued if (item := records.documents.get(number)) else deadline
+        if is_late and member in likely_payers:
+            state = "may_have_paid"
+        elif is_late and not coverage.covers(issued, deadline):
+            state = "needs_statement"
+        can_remind = is_late and state == "overdue" and level < LEVEL_MAX
         party = records.parties[member]
         amounts.append(OpenAmount(due, member, party, state, is_planned, reminder, can_remind))
     order = get_args(State)

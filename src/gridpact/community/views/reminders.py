@@ -15,6 +15,8 @@ from gridpact.community.database.reminders import (
 )
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.holds import find_named_references
+from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.views.books.entries import list_entries
 from gridpact.community.views.books.invoice_list import list_invoices
 
@@ -43,6 +45,10 @@ class ReminderPlan:
     reminders: list[Reminder]
     skipped: list[tuple[InvoiceRow, Reason]]
     """Overdue invoices that get no reminder now."""
+    uncovered: set[str]
+    """The members with a reminder for an invoice whose last deadline no statement covers."""
+    in_gap: set[str]
+    """Those of them whose payment may be in a gap between two statements."""
 
 
 def plan_reminders(office: Office, records: Records, today: date, days: int) -> ReminderPlan:
@@ -51,6 +57,7 @@ def plan_reminders(office: Office, records: Records, today: date, days: int) -> 
         earlier = select_reminders(db)
     last = {item.number: (item.level, letter.due) for letter in earlier for item in letter.items}
     items, skipped = defaultdict(list), []
+    coverage, uncovered, in_gap = read_coverage(office), set(), set()
     for row, reason in list_overdue(office, records, today):
         level, due = last.get(row.number, (0, row.due))
         if reason:
@@ -61,11 +68,15 @@ def plan_reminders(office: Office, records: Records, today: date, days: int) -> 
             skipped.append((row, "last_level"))
         else:
             items[row.member].append(ReminderItem(row.number, level + 1, row.open_cents))
+            if not coverage.covers(row.day, due):
+                uncovered.add(row.member)
+            if coverage.has_gap_since(row.day):
+                in_gap.add(row.member)
     reminders = [
         Reminder(number, member, today, today + timedelta(days), items[member])
         for number, member in enumerate(items, len(earlier) + 1)
     ]
-    return ReminderPlan(reminders, skipped)
+    return ReminderPlan(reminders, skipped, uncovered, in_gap)
 
 
 def list_overdue(
@@ -85,9 +96,10 @@ def list_overdue(
         for entry in list_entries(records)
         if entry.state in {"unassigned", "possible_duplicate"}
     }
+    named = find_named_references(office) if overdue else set()
     # A member who transfers what the next SEPA file collects or sets off would pay twice.
     planned = set()
-    if overdue and office.settings.general_profile.sepa:
+    if overdue and office.settings.general_profile.sepa and office.settings.sender.iban:
         batches = files_for_bank(office, datetime.combine(today, time())).batches
         planned = {item.reference for batch in batches for item in batch.items}
     # Such money is left beside an overdue invoice only if that is in a seller's name.
@@ -99,7 +111,7 @@ def list_overdue(
     for row in overdue:
         if row.reference in planned:
             yield row, "direct_debit"
-        elif {row.open_cents, totals[row.member]} & unassigned:
+        elif row.reference in named or {row.open_cents, totals[row.member]} & unassigned:
             yield row, "unassigned_payment"
         elif row.member in advanced:
             yield row, "paid_on_account"

@@ -31,6 +31,7 @@ from gridpact.community.payments.balances import FOLDER, booked_until, dues, ent
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.returned_debits import read_returned_debits
 from gridpact.community.periods.issue_log import DOCUMENTS, read_closed_bills, read_member_bills
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.retained_sales import read_retained_sales
@@ -47,6 +48,7 @@ if TYPE_CHECKING:
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.member_types import Person
     from gridpact.community.payments.balances import Due
+    from gridpact.community.payments.blocked_debits import ReturnedDebit
     from gridpact.core.model import BillLine
 
 Marks = tuple[tuple[int, int, int] | None, ...]
@@ -76,7 +78,7 @@ class Snapshot:
     @cached_property
     def terms(self) -> OfficeTerms:
         """The records, besides the ledger, from which members' totals are computed."""
-        vat = {person.id: person.member.vat for person in self.members}
+        vat = {person.id: person.member.vat_timeline for person in self.members}
         lines: dict[str, list[BillLine]] = {}
         for record in read_retained_sales(self.office.folder):
             if record.vat:
@@ -126,6 +128,11 @@ class Snapshot:
             return frozenset()
         return frozenset(find_suggested_members(Reconciliation(self.office)))
 
+    @cached_property
+    def returned_debits(self) -> dict[str, ReturnedDebit]:
+        """The debts that a returned direct debit affects, by payment reference."""
+        return read_returned_debits(self.office)
+
     def list_dues(self, member: str) -> list[Due]:
         """Return the open amounts between a member and the community."""
         owners = read_owners(self.office)
@@ -162,6 +169,7 @@ _OFFICE_PROPERTIES = (
     "entries_by_reference",
     "booked_until",
     "possible_payers",
+    "returned_debits",
     "_read_member_bills",
     "_comparisons",
 )

@@ -6,6 +6,7 @@ from collections import Counter
 from datetime import date
 from typing import NamedTuple
 
+from gridpact.apps.web.member.returned_debits import describe_return, find_return
 from gridpact.community.database.bank import State
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.labels import name_set_off
@@ -18,6 +19,7 @@ from gridpact.core.units import NANO_PER_CENT
 
 _OPEN = Message("Open", context="payment state")
 _OVERDUE = Message("Overdue", context="payment state")
+_RETURNED = Message("Returned", context="payment state")
 _SETTLED = Message("Settled", context="payment state")
 _PAYOUT = Message("Payout pending", context="payment state")
 _CANCELLED = Message("Cancelled", context="payment state")
@@ -40,6 +42,8 @@ class PaymentState(NamedTuple):
     """Whether a payout waits for the member's bank account."""
     is_being_checked: bool = False
     """Whether a bank entry that the office has not assigned yet may pay the transfer."""
+    can_change_account: bool = False
+    """Whether a direct debit has come back, and would be repeated from another account."""
 
 
 class OpenSums(NamedTuple):
@@ -68,7 +72,7 @@ def sum_open_amounts(snapshot: Snapshot, member: str) -> OpenSums:
         if due.waits_for or due.carried_from or (due.cents > 0 and due.item.is_sales_account):
             cents["later" if due.cents > 0 else "later credit"] += abs(due.cents)
         elif due.cents > 0 and _is_collected(snapshot, member, due):
-            is_returned = due.sent is None and _list_returns(snapshot, due.item.reference)
+            is_returned = find_return(snapshot, member, due) is not None
             cents["returned" if is_returned else "debit"] += due.cents
         elif due.cents > 0:
             cents["transfer"] += due.cents
@@ -100,10 +104,13 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
     label, tone, *_ = min(states, key=lambda state: _TONES.index(state.tone))
     details = [detail for state in states for detail in state.details]
     transfer_cents = sum(state.transfer_cents for state in states)
-    is_debited = all(state.is_debited for state in states)
-    lacks_iban = any(state.lacks_iban for state in states)
-    is_checked = any(state.is_being_checked for state in states)
-    return PaymentState(label, tone, details, transfer_cents, is_debited, lacks_iban, is_checked)
+    return PaymentState(
+        *(label, tone, details, transfer_cents),
+        is_debited=all(state.is_debited for state in states),
+        lacks_iban=any(state.lacks_iban for state in states),
+        is_being_checked=any(state.is_being_checked for state in states),
+        can_change_account=any(state.can_change_account for state in states),
+    )
 
 
 def sum_payments(snapshot: Snapshot, document: Document) -> int:
@@ -118,11 +125,9 @@ def _list_payments(snapshot: Snapshot, reference: str) -> list[tuple[date, int]]
     return [(entry.row.day, cents) for entry, cents in entries if entry.state is State.BOOKED]
 
 
-def _list_returns(snapshot: Snapshot, reference: str) -> list[date]:
-    return [day for day, cents in _list_payments(snapshot, reference) if cents < 0]
-
-
 def _is_collected(snapshot: Snapshot, member: str, due: Due) -> bool:
+    if returned := find_return(snapshot, member, due):
+        return returned.next_step != "transfer"
     # A mandate that has ended since the invoice collects nothing.
     has_mandate = due.item.mandate and snapshot.people[member].member.mandate
     return due.sent is not None or bool(has_mandate)
@@ -184,13 +189,22 @@ def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due)
     is_late = snapshot.booked_until is not None and due.item.due < snapshot.booked_until
     person = snapshot.people[member]
     if due.cents > 0:
-        if _is_collected(snapshot, member, due):
-            return _describe_debit(due, amount, _list_returns(snapshot, document.reference))
-        if member in snapshot.possible_payers:
+        is_collected = _is_collected(snapshot, member, due)
+        if not is_collected and member in snapshot.possible_payers:
             # The entry may be somebody else's, so neither its amount nor its day is shown.
             detail = Message("{amount} due on {day}", amount=amount, day=due.item.due)
             label = Message("Being checked", context="payment state")
             return PaymentState(label, "wait", [detail], due.cents, is_being_checked=True)
+        if returned := find_return(snapshot, member, due):
+            return PaymentState(
+                _RETURNED if returned.is_own else _OPEN,
+                "bad" if returned.is_own or is_late else "wait",
+                describe_return(returned, amount, due.item.due),
+                0 if is_collected else due.cents,
+                can_change_account=returned.can_change_account,
+            )
+        if is_collected:
+            return _describe_debit(due, amount)
         return _describe_transfer(due, amount, is_late=is_late)
     # Payouts go to the current account, which may differ from the one on the document.
     iban = (due.item.member if person.is_forgotten else person.member.party).iban
@@ -227,16 +241,10 @@ def _describe_excess_debit(
     return state._replace(details=[*state.details, note])
 
 
-def _describe_debit(due: Due, amount: Money, returns: list[date]) -> PaymentState:
+def _describe_debit(due: Due, amount: Money) -> PaymentState:
     if due.sent is not None:
         detail = Message("Direct debit of {amount} on {day}", amount=amount, day=due.sent)
         return PaymentState(Message("Direct debit"), "wait", [detail], is_debited=True)
-    if returns:
-        details = [
-            Message("The payment was returned on {day}", day=max(returns)),
-            Message("The office will debit {amount} again or contact you", amount=amount),
-        ]
-        return PaymentState(Message("Returned", context="payment state"), "bad", details)
     detail = Message("{amount} due on {day}, by direct debit", amount=amount, day=due.item.due)
     return PaymentState(_OPEN, "wait", [detail], is_debited=True)
 

@@ -1,4 +1,4 @@
-"""The e-mails that call the treasurer to the monthly run. None of them names a member."""
+"""The e-mails that call the treasurer to the monthly run or to requests. None names a member."""
 
 from __future__ import annotations
 
@@ -40,11 +40,12 @@ NEWS_AGE_MAX = timedelta(days=14)
 
 
 class Notice(NamedTuple):
-    """An e-mail to the treasurer about a period."""
+    """An e-mail to the treasurer about a period, or about requests."""
 
     keys: Sequence[str]
     """The events that it reports. It is sent unless the first of them was reported before."""
     period: str
+    """Empty for a notice about requests."""
     subject: Message
     text: Message
 
@@ -75,8 +76,8 @@ def describe_ready(office: Office, ready: Sequence[str], plan: Plan[Proposal] | 
     if later := len(ready) - 1:
         sentences.append(
             Message(
-                "{count} later period is ready too.",
-                "{count} later periods are ready too.",
+                "{count} later period has all its readings too.",
+                "{count} later periods have all their readings too.",
                 count=later,
             )
         )

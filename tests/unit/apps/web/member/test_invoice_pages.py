@@ -176,11 +176,13 @@ def test_a_debit_needs_no_transfer_until_the_mandate_ends(tmp_path):
         assert "Direct debit of €0.96 on 17 July 2026" in words_of(client.get(path))
         sepa_office.book_entries(office, "2026-07-17", debit)
         sepa_office.book_entries(office, "2026-07-20", debit, "AM04")
-        assert "Returned The payment was returned on 20 July 2026" in words_of(client.get(path))
-        assert "will debit €0.96 again" in words_of(client.get("/me"))
+        assert "Returned The direct debit was returned on 20 July 2026" in words_of(
+            client.get(path)
+        )
+        assert "do not transfer €0.96" in words_of(client.get("/me"))
         sepa_office.edit_members(office, ("M-1;10.01.2026", ";"))
         page = client.get(path)
-        assert "How to pay Overdue €0.96" in words_of(page)
+        assert "How to pay Returned €0.96" in words_of(page)
         assert len(list_copied(page)) == 2
         assert "transfer €0.96 in total. A payment is overdue" in words_of(client.get("/me"))
 

@@ -38,7 +38,8 @@ def test_tasks_and_counts_follow_a_command(tmp_path, monkeypatch):
         assert "ready to bill" not in words_of(client.get("/office"))
     with clicking(office.folder, today=TODAY + timedelta(60)) as client:
         assert " To do " in (page := words_of(client.get("/office")))
-        assert page.index("1 invoice is overdue") < page.index("New readings are due")
+        assert "1 due invoice needs a bank statement" in page
+        assert "overdue" not in page
 
 
 @pytest.mark.parametrize("path", ["/network/details", "/record/details"])

@@ -1,4 +1,7 @@
-"""Background work of the monthly run: it continues, prepares and announces periods."""
+"""Background work of the monthly run: it continues, prepares and announces periods.
+
+It also tells the office of new requests, so that no member waits for the mail server.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +16,7 @@ from litestar.concurrency import sync_to_thread
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.office.billing import run_state
 from gridpact.apps.web.office.billing.periods import locate_run
+from gridpact.apps.web.office.members.lookup import PATH as MEMBERS
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run import notices
 from gridpact.community.actions.monthly_run.approval import (
@@ -20,6 +24,7 @@ from gridpact.community.actions.monthly_run.approval import (
     ContinueRun,
     may_close_automatically,
 )
+from gridpact.community.actions.monthly_run.request_notices import describe_requests
 from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing import Party
@@ -87,6 +92,7 @@ class RunWatcher:
         self._site, self._address = site, address
         self._checked: object = None
         self._checked_day: date | None = None
+        self._checked_requests: object = None
         self._approved: set[str] = set()
         """The approved requests on which this watcher has acted."""
         self._refused: tuple[object, datetime] | None = None
@@ -98,11 +104,28 @@ class RunWatcher:
         return self._site.folder.community
 
     def poll(self) -> None:
-        """Continue approved payments and runs, then look for periods to close or to announce."""
+        """Continue approved payments and runs, look for periods to close, and send the notices."""
         folder, jobs = self._site.folder, self._community.jobs
         if not jobs.can_write or jobs.running or is_backup(folder.path):
             return
         now = self._read_time()
+        try:
+            self._continue_runs(now)
+        finally:  # A run that keeps failing must not hide the members' requests.
+            self._report_requests(now)
+
+    def _report_requests(self, now: datetime) -> None:
+        office = self._community.read().office
+        if self._site.folder.is_demo or not office.settings.mail.server:
+            return
+        due = list(describe_requests(office, now))
+        inputs = [notice.keys[0] for notice in due], self._site.now_s() // RECHECK_S
+        if inputs != self._checked_requests:  # A deferred e-mail is not tried at every poll.
+            self._checked_requests = inputs
+            self._send(due, now)
+
+    def _continue_runs(self, now: datetime) -> None:
+        folder = self._site.folder
         self._use_approvals()
         for run in read_runs(folder.path).values():
             if run.is_due(now):
@@ -193,7 +216,8 @@ class RunWatcher:
         try:
             with Mailer(office, password, now) as mailer:
                 for notice in due:
-                    link = f"{self._address}{locate_run(notice.period)}"
+                    path = locate_run(notice.period) if notice.period else f"{MEMBERS}/applications"
+                    link = self._address + path
                     for failure in notices.send_notice(office, mailer, notice, addresses, link):
                         _log.warning("treasurer not notified", reason=str(failure))
         except InputError:

@@ -10,6 +10,8 @@ from gridpact.core.text.translation import Message
 PATH = "/office/payments"
 _CHIPS: dict[State, tuple[Message, str]] = {
     "overdue": (Message("Overdue"), "bad"),
+    "may_have_paid": (Message("May have paid"), "wait"),
+    "needs_statement": (Message("Statement needed"), "wait"),
     "overpaid": (Message("Overpaid"), "wait"),
     "held": (Message("Payout held"), "wait"),
     "cancelled": (Message("Awaiting replacement"), "wait"),
@@ -35,7 +37,9 @@ def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
     """Return the label and the page of the most useful action."""
     if amount.state == "cancelled":
         return Message("Issue replacement"), f"/office/closing/{amount.due.waits_for}"
-    if amount.state == "at_bank":
+    if amount.state == "may_have_paid":
+        return Message("Match payments"), f"{PATH}/unmatched"
+    if amount.state in ("at_bank", "needs_statement"):
         return Message("Import bank statement"), f"{PATH}/statements"
     if amount.is_planned:
         return Message("Create SEPA file"), f"{PATH}/files"

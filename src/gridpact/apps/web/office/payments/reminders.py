@@ -24,6 +24,7 @@ from gridpact.community.actions.reminders import (
     REASONS,
     Remind,
     SendReminders,
+    describe_uncovered,
     identify_reminder,
 )
 from gridpact.community.actions.types import Progress
@@ -31,7 +32,6 @@ from gridpact.community.mail_server import address_of
 from gridpact.community.periods.mail import list_paper_members
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
-from gridpact.community.views.checks import list_gap_payers
 from gridpact.community.views.finances import Finances
 from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.reminders import (
@@ -57,7 +57,7 @@ def show_reminders(request: WebRequest, member: FromQuery[str] = "") -> Response
     members = {member}
     if not member:
         members = {item.member for item in due} - finances.likely_payers
-        members -= list_gap_payers(finances.office, finances.records, due)
+        members -= finances.reminder_plan.uncovered
     selected = [identify_reminder(reminder) for reminder in due if reminder.member in members]
     return _render(request, Form({"days": str(DAYS)}, selections={"letter": selected}))
 
@@ -138,6 +138,9 @@ def _can_mail(context: RequestContext) -> bool:
 def _list_unsent(finances: Finances) -> list[Reminder]:
     """Return the reminders without a confirmed e-mail whose deadline and amounts still hold."""
     open_cents = {a.due.item.documents[-1]: a.due.cents for a in finances.open_amounts}
+    for row, reason in finances.reminder_plan.skipped:
+        if reason == "unassigned_payment":  # The payment was read after the letter was written.
+            open_cents.pop(row.number, None)
     return [
         reminder
         for reminder in finances.reminders
@@ -190,6 +193,8 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         due=[(reminder, identify_reminder(reminder)) for reminder in plan.reminders],
         skipped=[(row, reason, REASONS[reason]) for row, reason in plan.skipped],
         likely_payers=finances.likely_payers,
+        uncovered=plan.uncovered,
+        statement_hint=describe_uncovered(finances.office, len(plan.uncovered)),
         unsent=unsent,
         mailable=[r.id for r in unsent if r.mail == "unsent" and addresses[r.member]],
         history=history,

@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.office.billing.periods import locate_run
 from gridpact.apps.web.office.payments.amount_links import PATH, locate_amount
 from gridpact.apps.web.office.tasks import Task
+from gridpact.community.actions.reminders import describe_extent
 from gridpact.community.payments.debit_history import UNKNOWN_REASON
 from gridpact.community.periods.run_log import Run, read_runs
 from gridpact.community.views.bank_files import check_files, list_missed_payments
 from gridpact.community.views.finances import Finances, read_finances
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -34,6 +35,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     doubtful = check_files(finances.office)
     return [
         *_list_doubtful_files(finances, doubtful),
+        *_list_uncovered(finances),
         *_list_amount_tasks(finances),
         *(_list_downloads(finances, runs, last, doubtful) if run_path else ()),
         *_list_bank_tasks(finances, run_path),
@@ -74,6 +76,26 @@ def _list_downloads(
         )
         detail = Message("Due at the bank on {day}", day=min(day for _, day in days))
         yield Task(title, detail, Message("Open the monthly run"), locate_run(last), "bank", "ok")
+
+
+def _list_uncovered(finances: Finances) -> Iterator[Task]:
+    """Ask for the statement that shows whether the invoices past their deadline were paid."""
+    count = sum(amount.state == "needs_statement" for amount in finances.open_amounts)
+    if count and not finances.coverage.gap_end:  # A gap has its own task.
+        last_day = finances.coverage.last_day
+        # A table of a quiet account ends with its last row, however new it is.
+        hint = Message("If the account has no other entries, you can still send reminders.")
+        yield Task(
+            Message(
+                "{count} due invoice needs a bank statement",
+                "{count} due invoices need a bank statement",
+                count=count,
+            ),
+            join_messages(" ", describe_extent(last_day), hint if last_day else ""),
+            Message("Import bank statement"),
+            f"{PATH}/statements",
+            "upload",
+        )
 
 
 def _list_amount_tasks(finances: Finances) -> Iterator[Task]:
