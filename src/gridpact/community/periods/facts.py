@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import astuple
-from datetime import date
+from datetime import date, timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -17,7 +17,7 @@ from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.periods.fee_rows import infer_schedule, list_fee_differences
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.periods.manual_rows import match_rows, parse_row
-from gridpact.community.periods.series import BilledLine, Series, classify_vat
+from gridpact.community.periods.series import BilledLine, Series, VatSpan, classify_vat
 from gridpact.community.settings import get_status_on
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
@@ -195,6 +195,28 @@ class BillingFacts:
         if self.apply_statuses(series, other_day, facts.statuses) != vat:
             return vat
         return vat if classify_vat(vat) == classify_vat(nearest.line.vat) else nearest.line.vat
+
+    def list_vat_spans(self, series: Series, period: str) -> list[VatSpan]:
+        """Return a period's days, divided where the VAT of its recorded statuses changes."""
+        settings, statuses = self.office.settings, self.get(period).statuses
+        first_day, last_day = settings.days_of(period)
+        timelines = [statuses.get(party) or self._statuses[party] for party in series.parties]
+        rules = (rule for own in settings.tax.vat.values() for rule in (own, *own.buyers.values()))
+        changes = {
+            day
+            for dated in (*timelines, *(rule.rates for rule in rules))
+            for day in (dated if isinstance(dated, dict) else ())
+            if first_day < day <= last_day
+        }
+        spans: list[VatSpan] = []
+        for day in sorted({first_day, *changes}):
+            vat = self.apply_statuses(series, day, statuses)
+            if not spans or classify_vat(vat) != classify_vat(spans[-1].vat):
+                spans[-1:] = [
+                    span._replace(last_day=day - timedelta(days=1)) for span in spans[-1:]
+                ]
+                spans.append(VatSpan(day, last_day, vat))
+        return spans
 
     def get_present_vat(self, series: Series, day: date) -> Vat:
         """Return the VAT that the settings and the member table give for a day's delivery."""

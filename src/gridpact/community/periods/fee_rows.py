@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from calendar import monthrange
 from collections import Counter
 from datetime import date
+from fractions import Fraction
+from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -13,6 +16,7 @@ from gridpact.community.periods.billing import NO_VAT, Row, fee_rows
 from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
 from gridpact.community.tariffs.prices import get_fee_micro
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
+from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
@@ -76,9 +80,9 @@ def subtract_fees(
         Row(
             line.adjustment.key if line.adjustment else line.what,
             *(-line.quantity_milli, line.price_micro, first_day, last_day, line.unit),
-            *(get_vat(first_day), line.one_off_fee),
+            *(get_vat(taxed_on or first_day), line.one_off_fee),
         )
-        for line, first_day, last_day, *_ in billed
+        for line, first_day, last_day, *_, taxed_on in billed
     ]
     rows = [*reversals, *due]
     if 2 * abs(sum(row.amount_nano for row in rows)) < NANO_PER_CENT:
@@ -87,6 +91,28 @@ def subtract_fees(
     for row in rows:
         quantities[row._replace(quantity_milli=0)] += row.quantity_milli
     return [row._replace(quantity_milli=milli) for row, milli in quantities.items() if milli]
+
+
+def divide_fee(
+    member: Member, schedule: FeeSchedule, days: Sequence[date], item: BilledLine
+) -> dict[date, int]:
+    """Return a billed fee's quantity in thousandths, by the days on which it is charged."""
+    line, span = item.line, list(days_between(item.first_day, item.last_day))
+    text = line.adjustment.key if line.adjustment else line.what
+    shares = {
+        charge.day: charge.quantity
+        for charge in list_charges(member, schedule, days, schedule.others)
+        if (charge.text, charge.price_micro) == (text, line.price_micro) and charge.day in span
+    }
+    # The member's days or the fee may have changed since. Then only the line's own days are known.
+    if not shares or round(1000 * sum(shares.values())) != abs(line.quantity_milli):
+        if text == schedule.label:
+            shares = {day: Fraction(1) for day in span if day == span[0] or day.day == 1}
+        else:
+            shares = {day: Fraction(1, monthrange(day.year, day.month)[1]) for day in span}
+    factor = line.quantity_milli / sum(shares.values())
+    totals = [0, *(round(factor * total) for total in accumulate(shares.values()))]
+    return dict(zip(shares, (end - start for start, end in pairwise(totals)), strict=True))
 
 
 def infer_schedule(

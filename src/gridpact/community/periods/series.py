@@ -35,12 +35,26 @@ class BilledLine(NamedTuple):
     document: Document
     is_valid: bool
     """False if the document is cancelled."""
+    taxed_on: date | None = None
+    """The day whose VAT a fee for a whole month has, if the VAT changes within that month."""
 
     @property
     def is_taxed_as_sale(self) -> bool:
         """Whether the seller's status has decided the VAT, unlike that of a gift or of damages."""
         adjustment = self.line.adjustment
         return bool(self.line.price_micro) and not (adjustment and adjustment.is_untaxed)
+
+
+class VatSpan(NamedTuple):
+    """Consecutive days with the same VAT."""
+
+    first_day: date
+    last_day: date
+    vat: Vat
+
+    def overlaps(self, item: BilledLine) -> bool:
+        """Return whether a line bills any of these days."""
+        return self.first_day <= item.last_day and item.first_day <= self.last_day
 
 
 def classify_vat(vat: Vat) -> tuple[str, int]:

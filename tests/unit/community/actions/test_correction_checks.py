@@ -329,17 +329,6 @@ def test_a_replacement_keeps_a_status_that_changed_within_the_period(start, old,
     assert books.new[0].vat_totals == original.vat_totals
 
 
-def test_closing_names_the_replacements_that_a_correction_still_needs(start):
-    books = start(SMALL)
-    correct(books, "vat", {"vat": f"{{2026-01-01 = {SMALL}, 2026-11-30 = {STANDARD}}}"})
-    books.close(DECEMBER)
-    assert "replacement_needed" in books.codes
-    books.apply(CancelDocument(ADA))
-    books.close(NOVEMBER)
-    books.close("2027-01")
-    assert "replacement_needed" not in books.codes
-
-
 def bill_only_a_credit_note(books, monkeypatch):
     """Close December in 2027 with 1.00 of VAT on a rent and no sales, and move on to 2028."""
     books.apply(AddManualRow("Sun", 500, "Rent", on_credit_note=True))

@@ -105,11 +105,10 @@ def sum_corrected_vat_cents(corrections: Sequence[Supply], earlier: Sequence[Sup
     """Return the VAT that the grid would have paid too, had a seller's status been corrected."""
     total_nano = Fraction()
     for row in corrections:
-        sales = [
-            supply
-            for supply in earlier
-            if supply.energy_wh and row.first_day <= supply.first_day <= row.last_day
-        ]
+        begun = [sale for sale in earlier if sale.energy_wh and sale.first_day <= row.last_day]
+        sales = [sale for sale in begun if row.first_day <= sale.first_day]
+        # A status may have changed within the days of a sale.
+        sales = sales or [sale for sale in begun if row.first_day <= sale.last_day]
         if net_cents := sum(supply.net_cents for supply in sales):
             share = Fraction(row.net_cents * row.rate_permille, net_cents * PERMILLE)
             total_nano += share * sum(supply.elsewhere_nano for supply in sales)
