@@ -84,6 +84,11 @@ class Member:
         """The VAT status, or the statuses by first day, of which the first is `FIRST_DATE`."""
         return dict(self.vat_steps) or self.vat
 
+    @property
+    def vat_statuses(self) -> list[str]:
+        """Each VAT status that the member has on any day."""
+        return list(dict.fromkeys(status for _, status in self.vat_steps)) or [self.vat]
+
     def get_vat_status(self, day: date) -> str:
         """Return the VAT status of a day."""
         started = (status for first_day, status in reversed(self.vat_steps) if first_day <= day)

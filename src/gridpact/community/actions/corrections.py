@@ -98,7 +98,7 @@ def corrections(
         for period in known
         for papers, old in list_unreplaced(known, period)
     }
-    statuses = {person.id: person.member.vat for person in people}
+    statuses = {person.id: person.member.vat_timeline for person in people}
     rules = office.settings.general_profile.vat
     sellers_invoice = get_mode(office).issuer == "seller"
     for person in people:
@@ -116,10 +116,10 @@ def corrections(
                     where = replacing.get((person.id, seller, period, kind), "")
                     papers[seller, where][day] += after[seller] - before[seller]
         for (seller, where), changes in papers.items():
-            own_status = get_status_on(office.settings.vat, date.fromisoformat(max(changes)))
-            issuers = [statuses[seller]] if seller else [own_status, person.member.vat]
-            before_vat = any(rules[name].category == "S" for name in issuers if name in rules)
             changed = tuple(map(date.fromisoformat, changes))
+            issuers = [statuses[seller]] if seller else [office.settings.vat, statuses[person.id]]
+            names = {get_status_on(status, day) for status in issuers for day in changed}
+            before_vat = any(rules[name].category == "S" for name in names if name in rules)
             yield Correction(
                 person.member.name,
                 sum(changes.values()),

@@ -7,6 +7,7 @@ from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from gridpact.community import clock
 from gridpact.community.contracts.notices import describe_step, list_steps
 from gridpact.community.contracts.supplier_duties import list_duty_warnings
 from gridpact.community.membership.contract_parties import list_contracts
@@ -115,13 +116,14 @@ def list_seller_warnings(office: Office, rows: Collection[ContractRow]) -> Itera
 
 
 def _check_invoice_details(office: Office, seller: Person) -> Iterator[Message]:
-    party, status = seller.member.party, office.settings.general_profile.vat.get(seller.member.vat)
+    party, rules = seller.member.party, office.settings.general_profile.vat
+    categories = {rules[name].category for name in seller.member.vat_statuses if name in rules}
     if not (party.street and party.town and party.iban):
         yield Message(
             "The invoices of {name} need an address and an IBAN. Add them to the member.",
             name=party.name,
         )
-    elif status and status.category in {"S", "E"} and not (party.vat_id or party.tax_number):
+    elif categories & {"S", "E"} and not (party.vat_id or party.tax_number):
         yield Message(
             "{name} sells as a business, so its invoices need a tax number or a VAT ID.",
             name=party.name,
@@ -130,7 +132,8 @@ def _check_invoice_details(office: Office, seller: Person) -> Iterator[Message]:
 
 def check_vat_status(office: Office, seller: Person) -> Message | None:
     """Return a warning if the tax profile rules out a member's VAT status for regular sales."""
-    status = office.settings.general_profile.vat.get(seller.member.vat)
+    name = seller.member.get_vat_status(clock.today(office))
+    status = office.settings.general_profile.vat.get(name)
     if not (status and status.occasional_only):
         return None
     return Message(
@@ -160,7 +163,9 @@ def describe_contracts(office: Office, people: Collection[Person], today: date) 
     rows = list_contract_rows(office, people, today)
     counts = sorted(Counter(row.state for row in rows).items())
     yield f"contracts: {', '.join(f'{count} {state}' for state, count in counts) or 'none yet'}"
-    yield from (f"! {warning}" for warning in list_warnings(office, rows))
+    # A supplier's duties are a question, which `status` lists until it is answered.
+    texts = [item.text for item in list_seller_warnings(office, rows) if item.topic != "duties"]
+    yield from (f"! {text}" for text in (*texts, check_organiser_account(office, rows)) if text)
 
 
 def has_price(contract: SupplyContract) -> bool:

@@ -207,8 +207,10 @@ def _describe_price(
     net = translator.format_cents_per_kwh(price_micro_per_kwh)
     if seller is None:
         return net
-    status = buyer.member.vat if buyer else DEFAULT_STATUS
-    vat = office.settings.tax.get_vat(seller.member.vat, status, day, translator.language)
+    status = buyer.member.get_vat_status(day) if buyer else DEFAULT_STATUS
+    vat = office.settings.tax.get_vat(
+        seller.member.get_vat_status(day), status, day, translator.language
+    )
     if vat.category == "AE":  # reverse charge is for resellers, and no invoice will have it
         return net
     if not vat.rate_permille:

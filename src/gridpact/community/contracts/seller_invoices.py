@@ -181,7 +181,7 @@ class SellerInvoices:
             text = Message(
                 "The VAT status {status} is for sales to a reseller, but neighbours consume the "
                 "energy. Give this seller another status, such as standard or small_business.",
-                status=seller.member.vat,
+                status=seller.member.get_vat_status(day),
             )
             raise InputError([Problem(seller.member.name, text)])
         return vat

@@ -11,6 +11,7 @@ from decimal import Decimal
 
 from gridpact.community.member_types import Holding, Member
 from gridpact.community.membership.sites import Site
+from gridpact.community.membership.vat_statuses import format_statuses
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
@@ -52,6 +53,8 @@ POINT_LABELS = {
     "price": Message("Own price"),
 }
 LABELS = MEMBER_LABELS | SITE_LABELS | POINT_LABELS
+VAT_FROM, PRICE_FROM = "vat_from", "price_from"
+"""Optional fields with the first day of a changed VAT status, and of a point's tariff or price."""
 _DIRECTIONS = {(True, False): "consumption", (False, True): "generation", (True, True): "both"}
 
 
@@ -82,7 +85,7 @@ def format_details(member: Member, site: Site) -> dict[str, str]:
         "signed": _format_day(mandate.signed if mandate else None),
         "mandate": mandate.reference if mandate else "",
         "last_used": _format_day(member.mandate_last_used),
-        "vat": member.vat,
+        "vat": format_statuses(member, {}),
         "vat_id": party.vat_id,
         "tax_number": party.tax_number,
         "plant": _format_number(site.plant_w, 3) if site.plant_w or site.is_plant_stated else "",

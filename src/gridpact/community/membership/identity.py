@@ -84,7 +84,9 @@ def identify_members(
 
 
 def _fill_omitted(old: Member, new: Member, debited: Collection[Mandate]) -> Member:
-    """Fill in the member number and mandate reference that the table leaves out."""
+    """Fill in the number, mandate reference and earlier VAT statuses that the table leaves out."""
+    if new.vat_timeline == old.vat:
+        new = new.with_vat_timeline(old.vat_timeline)
     number = old.party.id if _get_number(new) in {"", _get_number(old)} else new.party.id
     if new.mandate and new.mandate.reference:
         return new.with_number(number)

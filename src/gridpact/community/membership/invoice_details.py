@@ -11,6 +11,8 @@ from gridpact.core.text.translation import Message, join_messages
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from gridpact.community.invoicing.tax_profile import TaxProfile
+    from gridpact.community.invoicing.types import Party
     from gridpact.community.member_types import Member
     from gridpact.community.settings import Settings
 
@@ -19,10 +21,21 @@ def describe_obstacles(
     member: Member, settings: Settings, *, allows_reverse_charge: bool
 ) -> Iterator[Message]:
     """Yield the reasons for which `close` would reject every document for a member's feed-in."""
-    profile, party = settings.general_profile, member.party
-    if member.vat not in profile.vat or not any(holding.gives for holding in member.holdings):
-        return
-    vat = profile.get_vat(member.vat, "standard", date.max, "en")
+    profile = settings.general_profile
+    if any(holding.gives for holding in member.holdings):
+        texts = (
+            text
+            for status in member.vat_statuses
+            if status in profile.vat
+            for text in _check_status(member.party, status, profile, allows_reverse_charge)
+        )
+        yield from dict.fromkeys(texts)
+
+
+def _check_status(
+    party: Party, status: str, profile: TaxProfile, allows_reverse_charge: bool
+) -> Iterator[Message]:
+    vat = profile.get_vat(status, "standard", date.max, "en")
     if vat.category == "O":
         return
     requirements = profile.list_requirements([vat], 1, date.max)
@@ -44,5 +57,5 @@ def describe_obstacles(
             "buyer. No period with its energy can be closed until you change the status or, if "
             "the community buys the energy, enter its VAT id.",
             name=party.name,
-            status=member.vat,
+            status=status,
         )

@@ -26,6 +26,7 @@ from gridpact.community.membership.payment_methods import is_direct_debit
 from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
 from gridpact.community.membership.sites import Site, find_site_columns, read_site
+from gridpact.community.membership.vat_statuses import read_statuses
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -274,7 +275,8 @@ class MemberReader:
             "last_used", cells.parse_day, FIRST_DATE, cells.DAY_RULE
         )
         mandate, delivers = self._read_mandate(party, rows), any(item.gives for item in active)
-        status = self._read_vat_status(party, rows, delivers=delivers)
+        statuses = read_statuses(name, rows, self._statuses)
+        timeline = statuses or self._infer_vat_status(party, rows, delivers=delivers)
         if party.country == "DE" and re.fullmatch(r"\d{4}", party.post_code):
             self._warnings.append(
                 Message(
@@ -288,11 +290,11 @@ class MemberReader:
             party,
             active,
             mandate,
-            status,
+            DEFAULT_STATUS,
             tuple(holding for holding in holdings if not holding.takes_part),
             text("holder"),
             last_used if last_used > FIRST_DATE else None,
-        )
+        ).with_vat_timeline(timeline)
 
     def _read_mandate(self, party: Party, rows: Sequence[Row]) -> Mandate | None:
         signed = find_row(rows, "signed").read(
@@ -314,13 +316,7 @@ class MemberReader:
         )
         return None
 
-    def _read_vat_status(self, party: Party, rows: Sequence[Row], *, delivers: bool) -> str:
-        row = find_row(rows, "vat")
-        if row.text("vat"):
-            rule = ", ".join(self._statuses)
-            return row.read(
-                "vat", lambda word: self._statuses.get(plain_name(word)), DEFAULT_STATUS, rule
-            )
+    def _infer_vat_status(self, party: Party, rows: Sequence[Row], *, delivers: bool) -> str:
         is_business = cells.parse_business_role(find_row(rows, "role").text("role"))
         if not delivers or not (is_business or party.vat_id):
             return DEFAULT_STATUS  # the status matters only on credit notes

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from gridpact.community.member_types import Person
 from gridpact.community.membership.cells import escape_formula
 from gridpact.community.membership.fields import SITE_LABELS, format_details, format_point
+from gridpact.community.membership.vat_statuses import format_statuses
 from gridpact.community.modes.base import PRICE_FIELDS
 from gridpact.community.modes.lookup import find_mode, get_mode
 from gridpact.community.office import Office
@@ -100,7 +101,7 @@ def tabulate_members(office: Office, people: Sequence[Person], translator: Trans
     rows = [[_HEADERS[key][is_german] for key in keys]]
     for person in members:
         details = format_details(person.member, sites[person.id])
-        details["vat"] = statuses.get(details["vat"], details["vat"])
+        details["vat"] = format_statuses(person.member, statuses, "ab" if is_german else "from")
         for holding in person.member.points:
             cells = details | format_point(person.member, holding)
             for key in ("percent", "share", "price", "plant", "battery"):

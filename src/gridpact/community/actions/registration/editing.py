@@ -47,7 +47,8 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
     if member_id and member_id not in ids:
         raise InputError([Problem(member_id, Message("This member no longer exists."))])
     others = [person.member for person in members if person.id != member_id]
-    entry = read_fields(office.settings, fields, others)
+    old = members[ids.index(member_id)].member if member_id else None
+    entry = read_fields(office.settings, fields, others, old)
     if not member_id:
         _require_new(entry.member, others)
     _require_free_number(entry.member, others)
@@ -63,7 +64,9 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
     if member_id and person.id != member_id:
         text = Message("Change the name and the metering points in two separate steps.")
         raise InputError([Problem("name", text)])
-    old = members[position].member if member_id else None
+    # A table's plain status keeps the stored dates, but a form shows them and can remove them.
+    member = person.member.with_vat_timeline(entry.member.vat_timeline)
+    person = people[position] = msgspec.structs.replace(person, member=member)
     if old and any(holding.point == old.name for holding in old.points):
         person = people[position] = _keep_point_name(person, old.name)
     # Saving a member unchanged checks every day, and so completes an interrupted update.

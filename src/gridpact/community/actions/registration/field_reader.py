@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
 
+from gridpact.community.actions.registration.dated_changes import date_changes
 from gridpact.community.banking.sepa_area import is_outside_sepa
 from gridpact.community.mail_server import address_of
 from gridpact.community.member_types import Holding, Member, key_of
@@ -90,11 +91,14 @@ class _FieldRow(Row):
         self.problems.append(Problem(f"to-{self.line}", text))
 
 
-def read_fields(settings: Settings, fields: Fields, others: Sequence[Member] = ()) -> TableEntry:
+def read_fields(
+    settings: Settings, fields: Fields, others: Sequence[Member] = (), stored: Member | None = None
+) -> TableEntry:
     """Read a member from its fields.
 
     Args:
         others: the members whose metering points it must not hold on the same day.
+        stored: the member before the edit, whose terms stay until the first day of a change.
     Raises:
         InputError: each problem's `where` is the name of a field.
     """
@@ -116,6 +120,8 @@ def read_fields(settings: Settings, fields: Fields, others: Sequence[Member] = (
     errors = (*_check_details(member, fields), *_check_points(name, holdings, others))
     if problems := problems + [Problem(field, text) for field, text in errors]:
         raise InputError(problems)
+    if stored:
+        member = date_changes(stored, member, holdings, fields)
     return TableEntry(member, 0, "", site)
 
 

@@ -55,8 +55,9 @@ def get_vat_permille(office: Office, seller: Person, buyer: Person | None, day: 
     Raises:
         InputError: the tax profile has no rate.
     """
-    settings, status = office.settings, buyer.member.vat if buyer else DEFAULT_STATUS
-    vat = settings.general_profile.get_vat(seller.member.vat, status, day, settings.language)
+    settings, seller_status = office.settings, seller.member.get_vat_status(day)
+    buyer_status = buyer.member.get_vat_status(day) if buyer else DEFAULT_STATUS
+    vat = settings.general_profile.get_vat(seller_status, buyer_status, day, settings.language)
     return vat.rate_permille
 
 

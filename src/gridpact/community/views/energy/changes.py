@@ -159,8 +159,8 @@ def follow_office(db: Connection, office: OfficeTerms | None) -> None:
     )
     known = dict(db.execute("SELECT member, vat FROM members"))
     for member, vat in office.vat.items() if office else ():
-        if known.get(member) != vat:
-            db.execute("REPLACE INTO members VALUES (?, ?)", (member, vat))
+        if known.get(member) != str(vat):
+            db.execute("REPLACE INTO members VALUES (?, ?)", (member, str(vat)))
             db.execute(
                 "UPDATE days SET is_stale = 1 WHERE NOT is_stale AND EXISTS "
                 "(SELECT 1 FROM member_days WHERE day = days.day AND member = ?)",

@@ -6,6 +6,7 @@ VAT status. The invoices, which are retained anyway, state both.
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -32,7 +33,7 @@ class RetainedSales(msgspec.Struct):
     seller: str
     lines: list[BillLine] = []
     """The daily lines of erased buyers' bills."""
-    vat: str = ""
+    vat: str | dict[date, str] = ""
     """The seller's VAT status; empty until the seller itself is erased."""
 
 
@@ -52,7 +53,7 @@ def retain_sales(folder: Path, view: StoreView, person: Person) -> None:
             lines = (decode(BillLine, document.data) for document in view.store.documents(key))
             purchases.setdefault(seller, []).extend(filter(parse_contract, lines))
         elif seller == person.id and not person.is_forgotten:
-            records[seller] = RetainedSales(seller, vat=person.member.vat)
+            records[seller] = RetainedSales(seller, vat=person.member.vat_timeline)
     for seller, own in purchases.items():
         record = records.setdefault(seller, RetainedSales(seller))
         if not record.vat:  # An erased seller has no pages.

@@ -18,18 +18,19 @@ if TYPE_CHECKING:
     from gridpact.core.model import BillLine
 
 
-def get_sales_rate(settings: Settings, member_vat: str, day: date) -> int:
+def get_sales_rate(settings: Settings, member_vat: str | dict[date, str], day: date) -> int:
     """Return the VAT on a member's sales in permille, or raise InputError if there is no rate."""
     # A seller's line does not name the buyer of a contract, who is usually a household.
     buyer = DEFAULT_STATUS if settings.has_contracts else get_status_on(settings.vat, day)
-    return settings.general_profile.get_vat(member_vat, buyer, day, settings.language).rate_permille
+    seller = get_status_on(member_vat, day)
+    return settings.general_profile.get_vat(seller, buyer, day, settings.language).rate_permille
 
 
 def gain_nano(
     lines: Sequence[BillLine],
     settings: Settings,
-    member_vat: str,
-    sellers_vat: Mapping[str, str] | None = None,
+    member_vat: str | dict[date, str],
+    sellers_vat: Mapping[str, str | dict[date, str]] | None = None,
 ) -> int:
     """Return a member's gain by the community's present comparison prices and VAT statuses.
 
@@ -56,7 +57,8 @@ def gain_nano(
             gain += floor_divide((line.amount_nano - elsewhere_nano) * (1000 + rate_permille), 1000)
             continue
         seller = parse_contract(line).partition(".")[0]
-        status = (sellers_vat or {})[seller] if seller else get_status_on(settings.vat, day)
-        vat = settings.general_profile.get_vat(status, member_vat, day, settings.language)
+        status = get_status_on((sellers_vat or {})[seller] if seller else settings.vat, day)
+        buyer = get_status_on(member_vat, day)
+        vat = settings.general_profile.get_vat(status, buyer, day, settings.language)
         gain += elsewhere_nano + floor_divide(line.amount_nano * (1000 + vat.rate_permille), 1000)
     return gain

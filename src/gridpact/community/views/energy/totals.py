@@ -30,7 +30,7 @@ class OfficeTerms(NamedTuple):
     """The office's records on which totals depend."""
 
     settings: Settings
-    vat: Mapping[str, str]
+    vat: Mapping[str, str | dict[date, str]]
     """VAT status by member."""
     retained_lines: Mapping[str, Sequence[BillLine]]
     """The contracts' lines from erased buyers' bills, by day."""

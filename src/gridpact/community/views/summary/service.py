@@ -209,8 +209,10 @@ class MoneyView:
         return runs
 
     @cached_property
-    def _statuses(self) -> dict[str, str]:
-        return {person.id: person.member.vat for person in read_people(self._office.folder)}
+    def _statuses(self) -> dict[str, str | dict[date, str]]:
+        return {
+            person.id: person.member.vat_timeline for person in read_people(self._office.folder)
+        }
 
     @cached_property
     def _documents(self) -> dict[str, list[tuple[Document, bool]]]:

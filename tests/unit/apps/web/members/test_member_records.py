@@ -5,11 +5,13 @@ from __future__ import annotations
 from datetime import date
 
 from tests.support import trading_community
-from tests.support.community_folder import ADA, BEN, SUN, day_file, join, take
+from tests.support.community_folder import ADA, BEN, KEY, SUN, day_file, join, take, unlock
 from tests.unit.apps.web.members.conftest import list_invalid_fields, submit
 from tests.unit.apps.web.office_client import clicking, send_files, words_of
+from tests.unit.community.views.test_checks import write_statement
 
 from gridpact.apps.web.office.members import listing
+from gridpact.community.actions.bookings import book
 from gridpact.community.agents import read_instructions
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.keys import holds_own_key
@@ -26,6 +28,8 @@ def test_the_list_puts_problems_first_and_filters(own, monkeypatch):
     office = Office.open(own)
     join(office, f"{OLD}Abe Kern;{BEN};Verbrauch;;2.12.2026\nAaron;AT9;Verbrauch;angefragt;\n")
     take(office, day_file(own.parent, date(2026, 12, 2)))
+    path = write_statement(office, "12-18", 0, 0)  # Without it, nobody is overdue.
+    book(office, [path], unlock(own / KEY), date(2026, 12, 20))
     monkeypatch.setattr(listing, "PAGE_ROWS", 3)
     with clicking(own, today=date(2026, 12, 20)) as client:
 
@@ -99,6 +103,23 @@ def test_only_edits_that_affect_money_have_a_preview(own, office):
     submit(office, preview, "Save changes")
     party = read_people(own)[0].member.party
     assert (party.town, party.iban) == ("Wels", IBAN)
+
+
+def test_a_new_status_or_price_starts_after_the_invoiced_days(own, office):
+    changes = {"vat": "standard", "price-0": "9", "vat_id": "ATU12345675", "town": "Linz"}
+    preview = submit(office, office.get("/office/members/m2/edit"), "Continue", changes)
+    page = submit(office, preview, "Back to the form")
+    submit(office, submit(office, page, "Continue"), "Save changes")
+    saved, days = read_people(own)[1].member, (date(2026, 11, 30), date(2026, 12, 1))
+    assert list(map(saved.get_vat_status, days)) == ["private", "standard"]
+    earlier, later = saved.holdings
+    assert (earlier.last_day, later.first_day) == days
+    assert (earlier.price_micro_per_kwh, later.price_micro_per_kwh) == (None, 90_000)
+    preview = submit(office, office.get("/office/members/m2/edit"), "Continue", {"iban": IBAN})
+    submit(office, preview, "Save changes")
+    member = read_people(own)[1].member
+    assert member.party.iban == IBAN
+    assert (member.vat_steps, member.holdings) == (saved.vat_steps, saved.holdings)
 
 
 def test_ending_a_membership_shows_the_correction(own, office):

@@ -19,6 +19,7 @@ from gridpact.community.actions.registration.editing import end_membership
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.membership.fields import format_member
+from gridpact.community.membership.vat_statuses import format_statuses
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
@@ -46,6 +47,7 @@ def _describe_editing(person: Person, form: Form) -> MemberForm:
         build_action=partial(EditMember, member_id=member_id, version=version),
         present=_present,
         stored_points=len(person.member.points),
+        stored_vat=format_statuses(person.member, {}),
     )
 
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from datetime import date
 from decimal import Decimal
 
+from gridpact.community.membership.vat_statuses import split_statuses
 from gridpact.core.text.formatting import get_price_unit
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 
 DIRECTIONS = {
     "consumption": Message("Consumption"),
@@ -42,7 +43,6 @@ _CHOICES = {
     "household": HOUSEHOLDS,
     "direction": DIRECTIONS,
     "state": STATES,
-    "vat": VAT_STATUSES,
     "technology": TECHNOLOGIES,
 }
 Value = str | date | Message
@@ -52,6 +52,13 @@ def describe_value(key: str, text: str, currency: str) -> Value:
     """Return a valid field's text for readers: a translated choice, a date, or with its unit."""
     if not text:
         return ""
+    if key == "vat":
+        (_, first), *later = (split_statuses(text) or {date.min: text}).items()
+        steps = (
+            Message("{status} from {day}", status=VAT_STATUSES.get(status, status), day=day)
+            for day, status in later
+        )
+        return join_messages("; ", VAT_STATUSES.get(first, first), *steps)
     if key in _CHOICES:
         return _CHOICES[key].get(text, text)
     if key in {"from", "to", "signed", "last_used"}:

@@ -23,15 +23,19 @@ from gridpact.community.membership.fields import (
     LABELS,
     MEMBER_LABELS,
     POINT_LABELS,
+    PRICE_FROM,
     SITE_LABELS,
+    VAT_FROM,
     Fields,
     count_points,
 )
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
+from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.views.member_table import get_hints
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE
 
 NEW_POINT = {"point": "", "direction": "consumption", "state": "active"}
 _RARE_KEYS = ("percent", "share", "tariff", "price")
@@ -51,6 +55,8 @@ class MemberForm:
     present: Callable[[ActionOutcome[Person]], JobResult]
     stored_points: int = 0
     application: Application | None = None
+    stored_vat: str = ""
+    """The field `vat` of a stored member, which names its statuses with their first days."""
 
 
 def render_form(request: WebRequest, use: MemberForm, form: Form) -> Response[str]:
@@ -59,7 +65,12 @@ def render_form(request: WebRequest, use: MemberForm, form: Form) -> Response[st
     if not count_points(form.values):
         _add_point(form)
     points = range(count_points(form.values))
-    filled = {name for name, text in form.values.items() if text not in {"", "100"}}
+    if use.stored_points:
+        first_day = first_unbilled_day(office)
+        for name in (VAT_FROM, *(f"{PRICE_FROM}-{index}" for index in range(use.stored_points))):
+            form.values.setdefault(name, str(first_day) if first_day > FIRST_DATE else "")
+    filled = (name for name, text in form.values.items() if text not in {"", "100"})
+    opened = {*(name for name in filled if not name.startswith(PRICE_FROM)), *form.errors}
     return render(
         request,
         "office/members/form.html",
@@ -70,12 +81,12 @@ def render_form(request: WebRequest, use: MemberForm, form: Form) -> Response[st
         hints=get_hints(office.settings),
         names=labels,
         points=[
-            (index, any(f"{key}-{index}" in {*filled, *form.errors} for key in _RARE_KEYS))
+            (index, any(f"{key}-{index}" in opened for key in (*_RARE_KEYS, PRICE_FROM)))
             for index in points
         ],
         vat_statuses=[
-            (status, labels.VAT_STATUSES.get(status, status))
-            for status in _list_vat_statuses(office, form.values.get("vat", ""))
+            (status, labels.describe_value("vat", status, office.settings.currency))
+            for status in _list_vat_statuses(office, use.stored_vat)
         ],
         buses=[(bus, bus) for bus in ("", *list_buses(office))],
     )
@@ -123,15 +134,15 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
     return redirect(request, result.path, result.summary)
 
 
-def _list_vat_statuses(office: Office, current: str) -> list[str]:
+def _list_vat_statuses(office: Office, stored: str) -> list[str]:
     """Return the statuses to choose from. Reverse charge never applies to sales to neighbours."""
     settings = office.settings
     statuses = (
         status
         for status, rule in settings.general_profile.vat.items()
-        if not (get_mode(office).issuer == "seller" and rule.category == "AE" and status != current)
+        if not (get_mode(office).issuer == "seller" and rule.category == "AE")
     )
-    return list(dict.fromkeys(("private", *statuses)))
+    return list(dict.fromkeys(filter(None, ("private", *statuses, stored))))
 
 
 def _add_point(form: Form) -> None:
@@ -152,7 +163,8 @@ def _read_fields(form: Form, stored_points: int, *, needs_points: bool) -> dict[
     ]
     points = {f"{key}-{index}": text for index, row in enumerate(kept) for key, text in row.items()}
     form.values |= points
+    first_days = VAT_FROM, *(f"{PRICE_FROM}-{index}" for index in range(stored_points))
     return {
         name: form.read_text(name, required=needs_points and name.startswith("point-"))
-        for name in (*MEMBER_LABELS, *SITE_LABELS, *points)
+        for name in (*MEMBER_LABELS, *SITE_LABELS, *points, *first_days)
     }
