@@ -233,8 +233,8 @@ def test_a_mistyped_metering_point_is_told(office: Office) -> None:
     told = f"Ada Moser; metering point removed: {ADA}; metering point added: {new}"
     assert (update.joined, update.changed) == (["Ben Kern"], [told])
     assert "settled without the readings of Ada Moser" in str(update.remarks[-1])
+    assert update.unused == ["Telefon"]
     assert list(map(str, update.remarks[:-1])) == [
-        "columns that are not used: Telefon",
         f"metering points without any readings so far: Ada Moser, {new}",
     ]
 
@@ -249,18 +249,6 @@ def test_the_command_says_what_changes(office: Office) -> None:
     terms = "last day 2026-12-31 before, none now, tariff Haus before, Büro now"
     told = f"Ada Mooser; Ada Moser before; {ADA}: {terms}; other town"
     assert update_of(office, path).changed == [told]
-
-
-def test_a_tariff_below_what_producers_get_is_told(office: Office) -> None:
-    """Sun gets 10 cents."""
-    path = office.folder / SETTINGS
-    path.write_text(path.read_text().replace("# Haushalt = 14", "Haus = 9"))
-    office = Office.open(office.folder)
-    (office.folder / "m.csv").write_text(
-        f"Name;Zählpunkt;Richtung;Tarif\nAda Moser;{ADA};Verbrauch;Haus\n{SUNS}"
-    )
-    told = "Haus pays 9 ct/kWh, while others get up to 10: the community pays the difference"
-    assert list(map(str, update_of(office, office.folder / "m.csv").remarks)) == [told]
 
 
 def test_the_status_names_days_that_wait(office: Office) -> None:

@@ -44,7 +44,7 @@ from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unma
 from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
-from gridpact.community.payments.orders import explain_erased_member
+from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_member
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.write_offs import list_write_offs, sum_by_member, write_off
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
@@ -327,12 +327,15 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
 
 
 def list_left_out(problems: Iterable[Problem]) -> list[Finding]:
-    """Return a warning for each reason why a payment is in no file."""
-    return [
-        finding
-        for problem in problems
-        for finding in list_findings(problem.code or "payment_left_out", Level.WARNING, [problem])
-    ]
+    """Return a finding for each reason why a payment is in no file."""
+    findings = []
+    for problem in problems:
+        # Payouts wait for the debits every month, because the settings ask for that.
+        if problem.where_source == PAYOUT_ORDER:
+            findings += list_findings("payment_left_out", Level.NOTE, [problem])
+        else:
+            findings += list_findings(problem.code or "payment_left_out", Level.WARNING, [problem])
+    return findings
 
 
 def check_unmatched_entries(office: Office) -> list[Finding]:

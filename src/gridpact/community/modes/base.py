@@ -16,7 +16,6 @@ from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, list_findings
 from gridpact.community.invoicing.types import Day, Document, Vat
 from gridpact.community.member_types import Member, Person
-from gridpact.community.membership.changes import warn_about_tariffs
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.sites import Site
 from gridpact.community.membership.table import TableEntry
@@ -97,10 +96,6 @@ class Mode(ABC):
     def check_members(self, known: Sequence[Person], people: Sequence[Person]) -> None:
         """Raise InputError unless the `known` members may become `people`."""
         return
-
-    def warn_about_prices(self, members: Sequence[Member]) -> Iterable[Message]:
-        """Warn about members' tariffs and prices that may be mistakes."""
-        return warn_about_tariffs(self.office.settings, members)
 
     def list_unknown_plants(self, people: Sequence[Person]) -> list[Person]:
         """Return the producers whose plant size a market needs, and does not have."""

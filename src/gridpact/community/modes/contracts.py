@@ -77,9 +77,6 @@ class Contracts(Sharing):
     def check_members(self, known: Sequence[Person], people: Sequence[Person]) -> None:
         check_contract_members(self.office, known, people)
 
-    def warn_about_prices(self, members: Sequence[Member]) -> Iterable[Message]:
-        return ()
-
     def warn_about_duties(self, days: Sequence[date] = ()) -> list[Message]:
         return [
             text

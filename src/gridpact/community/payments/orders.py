@@ -59,6 +59,8 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
 
+PAYOUT_ORDER = Message("payout_after_collection").in_browser(Message("Payouts"))
+"""The setting that makes payouts wait for the debits, as the place of that problem."""
 RETRIES = {"AM04": 2, "MS03": 1, "ED05": 1}
 """How often a returned amount is sent again, by reason: insufficient funds; no reason given, which
 is how German and Austrian banks often report insufficient funds; and a failed settlement between
@@ -308,8 +310,7 @@ def _hold_payouts(
         count=len(transactions) - len(ready),
         item=f"{earliest.member.name}, {earliest.documents[-1]}",
     )
-    setting = Message("payout_after_collection").in_browser(Message("Payouts"))
-    return ready, [Problem(setting, text)]
+    return ready, [Problem(PAYOUT_ORDER, text)]
 
 
 def _hold_early_debits(

@@ -16,6 +16,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, command_line
 from gridpact.community.question_types import Question
 from gridpact.community.tariffs.prices import cents_text
+from gridpact.community.tariffs.steps import convert_tariffs
 from gridpact.core.text.translation import Message, join_messages, verbatim
 from gridpact.energy.tables.calendar import LAST_DATE
 
@@ -76,9 +77,10 @@ def _ask_about_tariffs(office: Office, rows: Sequence[_Row]) -> Iterator[Questio
 
 def _ask_about_losses(office: Office, rows: Sequence[_Row]) -> Iterator[Question]:
     """Name consumers who pay less for shared energy than a producer gets for it."""
+    tariffs = convert_tariffs(office.settings.tariffs)
 
     def get_latest_price(holding: Holding, common: int) -> int:
-        return [common, *(price for _, price in split_by_price(holding, office.settings))][-1]
+        return [common, *(price for _, price in split_by_price(holding, tariffs))][-1]
 
     shared, delivered = office.settings.prices.on(LAST_DATE)
     prices = (get_latest_price(holding, delivered) for _, holding in rows if holding.gives)
@@ -155,6 +157,7 @@ def ask_about_plants(office: Office, people: Sequence[Person]) -> Iterator[Quest
         _PLANTS,
         Finding("plant_size_missing", Level.WARNING, message),
         " ".join(sorted(covered | {person.id for person in unknown})),
+        unknown[0].id if len(unknown) == 1 and not covered else "",
         changes_documents=False,
     )
 

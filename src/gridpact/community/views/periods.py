@@ -51,6 +51,7 @@ class State(StrEnum):
     NO_CONTRACT = "no_contract"
     """The period has ended before the first contract of an organiser's market begins."""
     READY = "ready"
+    """All readings are there. Only `check_readiness` tells whether the period can be billed."""
     INTERRUPTED = "interrupted"
     REPLACING = "replacing"
     """A cancelled invoice has not been replaced yet."""

@@ -25,6 +25,7 @@ from tests.support.sepa_office import (
 
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.close import end_days
+from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions
@@ -239,6 +240,8 @@ def test_payouts_can_wait_for_the_debits_of_their_period(june):
     assert list(debits.roots) == ["collection"]
     book_entries(office, "2026-07-17", debits.entries()[:1])
     assert "1 payout waits for direct debits" in Run(office, 7, 18).problems
+    findings = CreateBankFiles().plan(office, date(2026, 7, 18)).findings
+    assert [(item.code, item.level) for item in findings] == [("payment_left_out", "note")]
     book_entries(office, "2026-07-18", debits.entries()[1:])
     book_entries(office, "2026-07-20", debits.entries()[1:], "AM04")
     close_month(office, 7)

@@ -8,6 +8,7 @@ from tests.support.trading_community import TABLE, found, run
 
 from gridpact import Community
 from gridpact.community.actions.members import ImportMembers
+from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.settings import SaveSettings
 from gridpact.community.actions.settings_file import read_settings_text
 from gridpact.community.actions.terms import ChangeTerms
@@ -47,6 +48,16 @@ def test_each_step_up_to_the_first_invoice_gives_the_price_with_vat(community, t
     assert select(community.plan(ChangeTerms({"retail": "25"})).findings) == [("warning", "30")]
     assert "38.4" in run("community", "status", community.folder)
     assert "38.4" in run("community", "terms", community.folder)
+
+
+def test_an_answered_warning_stays_quiet(community, tmp_path):
+    charge_vat(community)
+    (question,) = community.list_questions()
+    community.apply(LeaveAsItIs(question.id))
+    table = tmp_path / "more.csv"
+    table.write_text(TABLE.replace("Ada Moser", "Ada Kern"), "utf-8")
+    assert select(community.apply(ImportMembers(table)).findings) == []
+    assert "38.4" not in run("community", "status", community.folder)
 
 
 def test_an_acknowledged_warning_is_a_note(community):

@@ -45,7 +45,7 @@ def assert_unchanged(office, path):
     update = update_of(office, path)
     assert update.people == read_people(office.folder)
     assert (update.joined, update.changed, update.tasks, *update.instructions) == ([], [], [])
-    assert not any("not used" in str(remark) for remark in update.remarks)
+    assert not update.unused
 
 
 @pytest.mark.parametrize("language", ["en", "de"])

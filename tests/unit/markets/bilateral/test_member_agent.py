@@ -129,7 +129,7 @@ def test_the_member_table_sets_what_a_member_may_sell(tmp_path):
 
     folder, without_power = init(tmp_path, "bilateral"), TABLE.replace(";5\n", ";\n")
     assert "Sun GmbH cannot sell by contract" in admit(folder, without_power)
-    assert "enter the plant's power of Sun GmbH" in call("community", "status", folder).out
+    assert "cannot sell" in call("community", "status", folder).out
     assert "plant of 5 kW" in admit(folder)
     assert (
         "cannot sell" not in admit(folder, without_power) + call("community", "status", folder).out

@@ -69,11 +69,12 @@ def members(
         typer.echo(DRY_RUN)
     duties = () if dry_run else runner.apply(action, plan).findings
     runner.report(duties)
+    remarks = [finding for finding in plan.findings if finding.code == "member_remark"]
     output.print(
         dry_run=dry_run,
         joined=update.joined,
         changed=update.changed,
-        warnings=[str(remark) for remark in (*update.obstacles, *update.remarks, *duties)],
+        warnings=[str(remark) for remark in (*update.obstacles, *remarks, *duties)],
         corrections=update.corrections,
         findings=runner.encode_findings(),
     )

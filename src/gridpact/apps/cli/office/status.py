@@ -36,6 +36,8 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
         typer.echo("\n".join(describe_copy(folder)))
     else:
         _print_state(snapshot)
+        for line in _describe_periods(snapshot):
+            typer.echo(line)
         # The questions come last, where a long list of open amounts cannot hide them.
         for question in (questions := list_questions(office)):
             typer.echo(f"! {question.finding}")
@@ -108,6 +110,29 @@ def _print_state(snapshot: Snapshot) -> None:
         typer.echo(f"! {warning}")
     for line in open_lines(office, clock.today(office)):
         typer.echo(line)
+
+
+def _describe_periods(snapshot: Snapshot) -> Iterator[str]:
+    """Say of each period that has all its readings whether it can be billed."""
+    from gridpact.community.actions.issuance.readiness import check_readiness
+    from gridpact.community.office import command_line
+    from gridpact.community.views.monthly_run import list_open_periods
+    from gridpact.community.views.periods import State
+
+    today = clock.today(snapshot.office)
+    states = list_open_periods(snapshot, today)
+    complete = [name for name, state in states.items() if state is State.READY]
+    stops = check_readiness(snapshot, complete, today)
+    for period in complete:
+        close = command_line("close", snapshot.office.folder, period)
+        if period not in stops:
+            yield f"{period} has all its readings; check it with `{close} --dry-run`"
+        elif not stops[period]:
+            yield f"{period} is ready to bill: {close}"
+        else:
+            yield f"! {period} cannot be billed yet: {stops[period][0]}"
+            if count := len(stops[period][1:]):
+                yield f"  and {count} more; see `{close} --dry-run`"
 
 
 def _describe_bank_files(office: Office) -> Iterator[str]:

@@ -19,6 +19,7 @@ from gridpact.apps.web.office.reports import tasks as reports
 from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.readings.inbox import list_held
+from gridpact.community.views.monthly_run import is_backup
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import GridpactError
 
@@ -59,7 +60,8 @@ class TaskBoard:
         # A market makes days final without the office, so the hour is part of the version.
         # Steps on contracts change only the ledger.
         marks = snapshot.office_marks if self._folder.has_market else snapshot.marks
-        version = marks, now.date(), now.hour, list_held(self._folder.path)
+        folder = self._folder.path
+        version = marks, now.date(), now.hour, list_held(folder), is_backup(folder)
         with self._listing:
             if self._slow[0] != version:
                 slow = {path: source(snapshot, now) for path, source in _SLOW_SOURCES.items()}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
 from gridpact.core.text.translation import Message
@@ -19,3 +20,5 @@ class Task(NamedTuple):
     icon: str
     tone: Literal["ok", "wait", "bad"] = "wait"
     """Whether the work is ready to do, needs attention, or is overdue."""
+    answer: Mapping[str, str] | None = None
+    """For a question that can be left as it is, the fields of the form that does so."""

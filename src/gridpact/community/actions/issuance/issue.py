@@ -74,7 +74,7 @@ def issue_bills(
         InputError: a document cannot be rendered, its number was used before, a charge waits
             for an approval, or the office's validator cannot commit.
     """
-    _require_unused_numbers(office, new_bills)
+    require_unused_numbers(office, new_bills)
     if new_bills:  # They are stored before the ledger gets them. Missing PDFs need no node.
         office.require_node()
     # Numbers have no gaps, so one bill that waits holds up all, before any number is taken.
@@ -138,7 +138,7 @@ def total_nano(document: Document) -> int:
     return sign * document.owed_cents * NANO_PER_CENT
 
 
-def _require_unused_numbers(office: Office, bills: Sequence[ClosedBill]) -> None:
+def require_unused_numbers(office: Office, bills: Sequence[ClosedBill]) -> None:
     """Reject a number that has a PDF already, as when a backup was copied over a newer folder."""
     numbers = {document.number for bill in bills for document in bill.documents}
     for path in sorted((office.folder / DOCUMENTS).glob("[!.]*/*.pdf")):

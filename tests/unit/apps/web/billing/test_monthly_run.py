@@ -39,6 +39,9 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run import steps
 from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.actions.questions import LeaveAsItIs
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.json_lists import write_list
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
@@ -194,6 +197,17 @@ def test_a_period_without_findings_closes_by_itself(own, server):
     assert (list_numbers(own), list_amounts(own)) == (NUMBERS, DEBITS)
     (mail,) = list_mails(server, "eva@example.org")
     assert (f"{ADDRESS}{RUN}" in mail.get_content(), len(server.taken)) == (True, 4)
+
+
+def test_an_open_question_keeps_a_period_from_closing_by_itself(own):
+    change(own, close_automatically="true")
+    with write_database(own) as db:
+        save_doubtful_columns(db, ["Name", "Ende"], {"Ende": "to"})
+    poll(own, noon(JULY_3))
+    assert list_numbers(own) == []
+    do(own, LeaveAsItIs("column:Ende"))
+    poll(own, noon(JULY_3))
+    assert list_numbers(own) == NUMBERS
 
 
 def test_a_backlog_is_announced_once_and_never_closed_automatically(own, server):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from litestar import Response, get
 
 from gridpact.apps.web.office.billing.amounts import Totals, sum_documents
-from gridpact.apps.web.office.billing.periods import Period, iterate_periods
+from gridpact.apps.web.office.billing.periods import Period, check_periods, iterate_periods
 from gridpact.apps.web.office.billing.tasks import list_tasks
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -19,6 +19,7 @@ from gridpact.core.text.translation import Message
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from gridpact.community.findings import Finding
     from gridpact.community.views.snapshot import Snapshot
 
 
@@ -27,6 +28,8 @@ class _Row(NamedTuple):
     totals: Totals
     obstacles: list[Message]
     """The reasons why the period cannot be billed yet."""
+    stops: list[Finding] | None
+    """The reasons why `close` would stop despite all readings; None if they are not known."""
 
 
 @get("/closing", sync_to_thread=True)
@@ -34,9 +37,16 @@ def list_periods(request: WebRequest) -> Response[str]:
     """List the billing periods, the latest first."""
     context = get_context(request)
     snapshot = context.community.read()
+    periods = _merge_waiting(iterate_periods(snapshot, context.today))
+    stops = check_periods(snapshot, periods, context.today)
     rows = [
-        _Row(period, sum_documents(period.documents), _list_obstacles(snapshot, period))
-        for period in _merge_waiting(iterate_periods(snapshot, context.today))
+        _Row(
+            period,
+            sum_documents(period.documents),
+            _list_obstacles(snapshot, period),
+            stops.get(period.name),
+        )
+        for period in periods
     ]
     issued = [row for row in rows if row.period.documents]
     return render(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.actions.issuance.readiness import check_readiness
 from gridpact.community.views.periods import State, find_state, list_period_names
 from gridpact.core.text.translation import DayRange
 
@@ -12,6 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.findings import Finding
     from gridpact.community.invoicing import Document
     from gridpact.community.views.snapshot import Snapshot
 
@@ -52,6 +54,14 @@ class Period(NamedTuple):
 def locate_run(period: str) -> str:
     """Return the address of a period's monthly run."""
     return f"{PATH}/{period}/run"
+
+
+def check_periods(
+    snapshot: Snapshot, periods: Sequence[Period], today: date
+) -> dict[str, list[Finding]]:
+    """Return the result of `check_readiness` for periods that are listed the latest first."""
+    names = [period.name for period in reversed(periods) if period.state is State.READY]
+    return check_readiness(snapshot, names, today)
 
 
 def iterate_periods(snapshot: Snapshot, today: date) -> Iterator[Period]:

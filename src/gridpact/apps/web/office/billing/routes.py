@@ -11,6 +11,7 @@ from gridpact.apps.web.office.billing import (
     documents,
     mail,
     overview,
+    questions,
     run,
     unrecorded,
 )
@@ -23,6 +24,7 @@ def build_part(_: Community) -> Part:
     return Part(
         [
             overview.list_periods,
+            questions.leave_question,
             run.show_current_run,
             run.show_run,
             run.approve_run,

@@ -9,6 +9,7 @@ from gridpact.apps.web.office.billing.mail import Delivery, describe_delivery
 from gridpact.apps.web.office.billing.periods import Period
 from gridpact.apps.web.office.payments.files import BankFile, list_files
 from gridpact.community.actions.backups.schedule import read_failure, read_last_backup
+from gridpact.community.actions.issuance.readiness import remember_draft
 from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
 from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.types import Plan, compute_digest
@@ -21,6 +22,7 @@ from gridpact.community.restore import is_restored
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.periods import find_state
+from gridpact.core.errors import InputError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -72,7 +74,12 @@ def load_proposal(
     for cached_key, plan in _latest[:]:
         if cached_key == key:
             return plan
-    plan = ApproveRun(period).plan(snapshot.office, today)
+    try:
+        plan = ApproveRun(period).plan(snapshot.office, today)
+    except InputError as error:
+        remember_draft(snapshot, period, today, error)
+        raise
+    remember_draft(snapshot, period, today, None)
     _latest[:] = [(key, plan)]
     return plan
 

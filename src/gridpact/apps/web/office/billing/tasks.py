@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
+from gridpact.apps.web.office.billing import questions
+from gridpact.apps.web.office.billing.periods import PATH, Period, check_periods, iterate_periods
 from gridpact.apps.web.office.billing.unrecorded import UNRECORDED
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.periods.mail import by_hand, letters_of
@@ -15,12 +16,13 @@ from gridpact.community.views.unrecorded import (
     list_incomplete,
     list_unrecorded,
 )
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from datetime import datetime
 
+    from gridpact.community.findings import Finding
     from gridpact.community.views.snapshot import Snapshot
 
 RECENT = 3
@@ -28,13 +30,15 @@ RECENT = 3
 
 
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
-    """List the periods to bill, the oldest first, and the documents to deliver."""
+    """List the open questions, the periods to bill and the documents to deliver."""
     periods = list(iterate_periods(snapshot, now.date())) if snapshot.members else []
-    tasks = [task for period in reversed(periods) if (task := _find_step(period))]
+    stops = check_periods(snapshot, periods, now.date())
+    steps = (_find_step(period, stops.get(period.name)) for period in reversed(periods))
+    tasks = list(filter(None, steps))
     if not any(period.state is State.INTERRUPTED for period in periods):
         for period in [period for period in periods if period.documents][:RECENT]:
             tasks += _list_deliveries(snapshot, period)
-    return [*_check_records(snapshot), *tasks]
+    return [*_check_records(snapshot), *questions.list_tasks(snapshot, now), *tasks]
 
 
 def _check_records(snapshot: Snapshot) -> Iterator[Task]:
@@ -52,12 +56,20 @@ def _check_records(snapshot: Snapshot) -> Iterator[Task]:
         yield Task(title, describe_unknown_rows(numbers), action, UNRECORDED, "invoice")
 
 
-def _find_step(period: Period) -> Task | None:
+def _find_step(period: Period, stops: Sequence[Finding] | None) -> Task | None:
+    """Return a period's task, given its stops if it is known whether `close` would work."""
     name, preview, issue = period.title, f"{period.path}/preview", Message("Issue invoices")
     match period.state:
+        case State.READY if stops:
+            title = Message("Billing {period} is held up", period=name)
+            detail = join_messages(" ", stops[0].message, "…" if stops[1:] else "")
+            return Task(title, detail, Message("Show details"), period.run_path, "alert")
         case State.READY:
             title = Message("{period} is ready to bill", period=name)
             detail = Message("All readings are there. You see a preview first.")
+            if stops is None:
+                title = Message("{period} has all its readings", period=name)
+                detail = Message("The preview shows whether anything else is missing.")
             action = Message("Review and approve")
             return Task(title, detail, action, period.run_path, "invoice", "ok")
         case State.REPLACING:

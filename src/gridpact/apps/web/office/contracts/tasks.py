@@ -41,13 +41,6 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         )
         path = f"/office/members/{statuses[0].seller.id}/edit"
         tasks.append(Task(title, statuses[0].text, Message("Review"), path, "alert"))
-    if duties := [warning for warning in warnings if warning.topic == "duties"]:
-        title = Message(
-            "Check the plant size of {count} seller",
-            "Check the plant sizes of {count} sellers",
-            count=len({warning.seller.id for warning in duties}),
-        )
-        tasks.append(Task(title, duties[0].text, Message("Review"), f"{PATH}#warnings", "alert"))
     if text := check_organiser_account(office, rows):
         title, path = Message("Your bank account is missing"), "/office/settings/sender"
         tasks.append(Task(title, text, Message("Enter details"), path, "bank"))

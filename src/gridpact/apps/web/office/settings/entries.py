@@ -128,6 +128,8 @@ def show_entry(
     context = get_context(request)
     entry = _open_entry(context, table, name)
     form, settings = _fill_form(context, entry), context.community.read().office.settings
+    if table == TARIFFS and not name:  # The to-do list names the tariff that lacks a price.
+        form.values["tariff"] = request.query_params.get("tariff", "")
     if table == FEES and name and settings.fees[name].per == "once":
         form.values[SINCE] = str(min(settings.fees[name].amount))
     return _render(request, entry, form)

@@ -1,0 +1,113 @@
+"""The open questions as entries of the to-do list, and the button that leaves one as it is."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+from urllib.parse import urlencode
+
+from litestar import post
+from litestar.response import Redirect
+
+from gridpact.apps.web.actions import perform
+from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.office.billing.periods import PATH
+from gridpact.apps.web.office.tasks import Task
+from gridpact.apps.web.rendering import redirect
+from gridpact.apps.web.request_context import WebRequest
+from gridpact.community.actions.questions import LeaveAsItIs, hash_question
+from gridpact.community.views.questions import list_questions
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from gridpact.community.question_types import Question
+    from gridpact.community.views.snapshot import Snapshot
+
+_SETTINGS = "/office/settings"
+_REMEDIES = {
+    "tariff_without_price": (
+        Message("A tariff has no price"),
+        Message("Enter price"),
+        f"{_SETTINGS}/prices/tariffs",
+    ),
+    "price_below_cost": (
+        Message("Some energy is sold at a loss"),
+        Message("Review prices"),
+        f"{_SETTINGS}/prices",
+    ),
+    "one_off_fee_moved": (
+        Message("A billed fee has a new date"),
+        Message("Edit the settings file"),
+        f"{_SETTINGS}/file",
+    ),
+    "retail_without_vat": (
+        Message("A market's retail price is without VAT"),
+        Message("Review prices"),
+        f"{_SETTINGS}/market",
+    ),
+    "creditor_id_missing": (
+        Message("Direct debits need a creditor id"),
+        Message("Enter details"),
+        f"{_SETTINGS}/sender",
+    ),
+    "column_doubtful": (
+        Message("A column of the member table is not used"),
+        Message("Import the table"),
+        "/office/members/table",
+    ),
+    "plant_size_missing": (
+        Message("A plant size is missing"),
+        Message("Show members"),
+        "/office/members",
+    ),
+    "supplier_duties": (
+        Message("Large plants bring a supplier's duties"),
+        Message("Show members"),
+        "/office/members",
+    ),
+}
+"""The title of each question by its code, and the button to the page that removes its cause."""
+_CORRECTIONS = {
+    "invoiced_differently": Message("Invoices differ from the present values"),
+    "first_day_missing": Message("A changed value needs its first day"),
+}
+"""The titles of the questions that the page of corrections answers."""
+_latest: list[tuple[object, list[Task]]] = []
+"""Cache of the last tasks, since comparing all invoices would slow down every page."""
+
+
+def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
+    """Return a task for each open question."""
+    # A consortium changes fees and terms without the office, so the hour is part of the version.
+    version = snapshot.office.folder, snapshot.office_marks, now.date(), now.hour
+    for cached_version, tasks in _latest[:]:
+        if cached_version == version:
+            return tasks
+    tasks = list(map(_build_task, list_questions(snapshot.office)))
+    _latest[:] = [(version, tasks)]
+    return tasks
+
+
+@post("/questions/leave", sync_to_thread=True)
+def leave_question(request: WebRequest) -> Redirect:
+    """Answer a question with `leave`, and return to the list that has shown it."""
+    values = get_form(request).values
+    action = LeaveAsItIs(values.get("question", ""))
+    perform(request, action, values.get("seen") or "none")
+    back = PATH if values.get("back") == PATH else "/office"
+    return redirect(request, back, Message("Answered. The question returns only after a change."))
+
+
+def _build_task(question: Question) -> Task:
+    finding = question.finding
+    if finding.code in _CORRECTIONS:
+        title, action = _CORRECTIONS[finding.code], Message("Answer")
+        return Task(title, finding.message, action, "/office/corrections", "help")
+    title, action, path = _REMEDIES[finding.code]
+    if finding.code == "tariff_without_price":
+        path += f"?{urlencode({'tariff': finding.values['tariff']})}"
+    elif question.member:
+        action, path = Message("Enter details"), f"/office/members/{question.member}/edit"
+    answer = {"question": question.id, "seen": hash_question(question)}
+    return Task(title, finding.message, action, path, "help", answer=answer)
