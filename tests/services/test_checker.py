@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from base64 import b64encode
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import product
 from multiprocessing import get_context
 from pathlib import Path
 from random import Random
@@ -20,11 +22,12 @@ from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
 from pypdf import PdfReader
 from tests.released.recordings import list_recordings
-from tests.support import seller_invoices
+from tests.support import corrected_invoices, seller_invoices
 from tests.support import trading_invoices as trading
 from tests.support.archived_community import archive_november
 from tests.support.community_folder import ADA, SUN, SUNS, TODAY, join, month, new_office
 from tests.support.document_forgeries import FORGERIES, Sent, page_with
+from tests.support.folder_templates import copy_office
 from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.test_billing_calendar import make_office, run_close, set_billing
@@ -38,6 +41,8 @@ from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.contracts.pdf import render_contract
+from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
@@ -210,6 +215,44 @@ def test_corrected_invoices_verify_with_released_checkers(mode, browser, pool, t
             for path, code in documents:
                 assert (path.name, check_file(page, path.read_bytes(), code)[0]) == (path.name, "")
                 assert call("verify", path, "--root", code).code == 0
+
+
+@pytest.mark.parametrize(
+    ("correct", "rows"),
+    [
+        (corrected_invoices.correct_price, [2]),
+        (corrected_invoices.correct_readings, [1, 1]),
+        (corrected_invoices.hand_over, [1, 2]),  # Ben also owes November's fee.
+        (corrected_invoices.correct_price_and_refund, [3]),
+    ],
+)
+def test_every_checker_proves_all_energy_of_a_short_correction(
+    correct, rows, browser, tmp_path
+) -> None:
+    office = correct(copy_office(corrected_invoices.invoice_two_months, tmp_path))
+    documents = [item for item in close_period(office, "2026-12") if item.layout]
+    assert [sum(bool(row.label) for row in list_shown_rows(item)) for item in documents] == rows
+    (present := tmp_path / "check.html").write_text(checker_page(), "utf-8")
+    released = list_recordings("checker.html")
+    assert {"bed4719a", "42ac1a97"} <= {path.parent.name for path in released}  # 0.2.0 and 0.3.2
+    with browser.new_context(locale="en-GB") as context:
+        page = context.new_page()
+        for checker, document in product((*released, present), documents):
+            page.goto(checker.as_uri())
+            data = trading.find_pdf(office.folder, document).read_bytes()
+            assert check_file(page, data, document.check_code)[0] == ""
+            assert page.locator(".verdict.proved").count() == 1
+            parts = 1 + any(not document.is_correction(line) for line in document.lines)
+            assert (page.locator(".yes").count(), page.locator(".open").count()) == (parts, 0)
+        # The same page notices a correction that the ledger does not have.
+        first, *others = sorted(
+            document.lines, key=lambda line: not (line.is_energy and document.is_correction(line))
+        )
+        raised = dataclasses.replace(first, quantity_milli=50_000, net_cents=1000)
+        forged = Sent.document(data, document.check_code)
+        forged.xml = write_xml(dataclasses.replace(document, lines=(raised, *others))).decode()
+        check_file(page, forged.file(), document.check_code)
+        assert page.locator(".verdict.proved").count() == 0
 
 
 def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(

@@ -5,7 +5,13 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Any
 
-from gridpact.community.invoicing.labels import REHEARSAL, describe_organiser, name_set_off
+from gridpact.community.invoicing.labels import (
+    REHEARSAL,
+    describe_earlier_amount,
+    describe_organiser,
+    name_set_off,
+)
+from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.invoicing.types import Document, Line, Party, Vat
 from gridpact.core.text.translation import Translator
 
@@ -18,6 +24,8 @@ TYPES = {
 }
 """EN 16931 type code by (document kind, is a cancellation); cancellations are credit notes."""
 TRANSFER, SEPA_TRANSFER, DIRECT_DEBIT = "30", "58", "59"
+REASON, PAYMENT_INFORMATION = "ACD", "PMT"
+"""The subject codes of notes (UNTDID 4451)."""
 
 
 def write_xml(document: Document) -> bytes:
@@ -26,11 +34,14 @@ def write_xml(document: Document) -> bytes:
 
     # Only untaxed lines may have an exemption reason (BR-S-10), so a special rate's becomes a note.
     rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
-    translator = Translator(document.language, document.community.country)
+    translator = Translator(document.language, document.community.country, document.currency)
     rehearsal = translator.render(REHEARSAL) if document.rehearsal else ""
     introduction, closing = (" ".join(t or ()) for t in (document.introduction, document.closing))
     organiser = describe_organiser(document, translator)
     notes = (rehearsal, introduction, *organiser, *document.notes, *rates, closing)
+    coded_notes = [(REASON, reason) for reason in document.correction_reasons or ()]
+    if document.earlier_cents:  # It is only a note, since accounting programs have it already.
+        coded_notes.append((PAYMENT_INFORMATION, describe_earlier_amount(document, translator)))
     before_cents = document.owed_cents - document.due_cents
     parts: dict[str, Any] = {
         "BT-1": document.number,
@@ -42,7 +53,8 @@ def write_xml(document: Document) -> bytes:
         "BT-73": document.first_day,
         "BT-74": document.last_day,
         "BT-83": document.reference,
-        "BG-1": [{"BT-22": note} for note in notes if note],
+        "BG-1": [{"BT-22": note} for note in notes if note]
+        + [{"BT-21": code, "BT-22": note} for code, note in coded_notes],
         "BG-3": [{"BT-25": number} for number in (document.cancels, document.replaces) if number],
         "BG-4": _party(document.seller, document),
         "BG-7": _party(document.buyer, document),
@@ -56,7 +68,7 @@ def write_xml(document: Document) -> bytes:
             }
             for total in document.vat_totals
         ],
-        "BG-25": [_line(str(i), line) for i, line in enumerate(document.lines, 1)],
+        "BG-25": [_line(str(i), row.line) for i, row in enumerate(list_shown_rows(document), 1)],
         "BT-106": _cents(document.net_cents),
         "BT-109": _cents(document.net_cents),
         "BT-110": _cents(document.total_cents - document.net_cents),

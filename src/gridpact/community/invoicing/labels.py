@@ -71,6 +71,21 @@ def name_amount_due(document: Document, payment: Payment) -> Message:
     }[payment]
 
 
+def name_balance(cents: int) -> Message:
+    """Name the sum of a member's open amounts, which is positive if the member owes it."""
+    return Message("In your favour") if cents < 0 else Message("Open in total")
+
+
+def describe_earlier_amount(document: Document, translator: Translator) -> str:
+    """Return the sentence on the member's arrears or credit; its only number is their amount."""
+    amount = translator.format_cents(abs(document.earlier_cents or 0))
+    if (document.earlier_cents or 0) < 0:
+        return translator.gettext(
+            "Besides this invoice, you have a credit of {amount}.", amount=amount
+        )
+    return translator.gettext("Besides this invoice, {amount} is still unpaid.", amount=amount)
+
+
 def name_chart(document: Document, shared: Energy, other: Energy) -> tuple[Message, ...]:
     """Return the title of the energy chart and the entries of its legend."""
     if document.organiser:

@@ -63,21 +63,37 @@
 ))
 #if d.preview != "" { text(weight: "semibold", d.preview) }
 
+#let cells((what, details, quantity, price, amount)) = (
+  { [#what]; if details != "" { h(2mm); small(details) } }, quantity, price, amount,
+)
+#let correction = if d.correction == none { () } else {
+  let (title, rows, reasons, effect) = d.correction
+  let wide(body) = table.cell(colspan: 4, body)
+  let words = reasons.map(reason => [#reason]) + if effect == "" { () } else { (strong(effect),) }
+  (wide(text(green, weight: "semibold", title)), ..rows.map(cells).flatten())
+  if words.len() > 0 { (wide(words.join(linebreak())),) }
+}
 #table(
   columns: (1fr, auto, auto, auto),
   align: (left, right, right, right),
   stroke: (_, _) => (bottom: 0.5pt + light),
   inset: (x, _) => (left: if x > 0 { 4mm } else { 0mm }, right: 0mm, y: 2.2mm),
   table.header(..d.header.map(small)),
-  ..d.rows.map(((what, period, quantity, price, amount)) => (
-    { [#what]; if period != "" { h(2mm); small(period) } }, quantity, price, amount,
-  )).flatten(),
+  ..d.rows.map(cells).flatten(),
+  ..correction,
   ..d.totals.enumerate().map(((i, (label, amount))) => {
     let weight = if i + 1 == d.totals.len() { "semibold" } else { "regular" }
     (table.cell(colspan: 3, text(weight: weight, label)), text(weight: weight, amount))
   }).flatten(),
 )
 #small(lines(d.notes))
+#if d.account != none {
+  block(breakable: false, stroke: 0.5pt + light, inset: 3mm, radius: 2mm, width: 100%, grid(
+    columns: (1fr, auto, auto), column-gutter: 6mm, row-gutter: 2mm, align: (left, left, right),
+    grid.cell(rowspan: 3)[*#d.account.title* \ #small(d.account.note)],
+    ..d.account.rows.slice(0, -1).flatten(), ..d.account.rows.last().map(strong),
+  ))
+}
 #if d.closing.len() > 0 { block(lines(d.closing)) }
 
 #if d.chart != none {

@@ -7,19 +7,19 @@ import mimetypes
 import re
 from collections.abc import Mapping, Sequence
 from datetime import date
-from decimal import Decimal
 from pathlib import Path
 from typing import Any, Literal
 
 from gridpact.community.invoicing import labels
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.qr_bill import make_qr_bill
-from gridpact.community.invoicing.types import Document, Line, Party
+from gridpact.community.invoicing.table import format_account, format_table
+from gridpact.community.invoicing.types import Document, Party
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import NO_BREAK
-from gridpact.core.text.translation import Energy, Message, Translator
+from gridpact.core.text.translation import Energy, Translator
 
 HOME = Path(__file__).parent
 DAYS_MAX = 62
@@ -142,9 +142,8 @@ def page_of(document: Document, *, with_payment: bool = True) -> dict[str, Any]:
         "due": " · ".join([*prepaid, translator.render(labels.name_amount_due(document, payment))]),
         "sum": translator.format_cents(abs(document.due_cents)),
         "sentences": [text.split("*") for text in labels.summarize(document, translator)],
-        "header": [translator.render(heading) for heading in labels.COLUMNS],
-        "rows": [_row(line, translator) for line in document.lines],
-        "totals": _totals(document, translator),
+        **format_table(document, translator),
+        "account": format_account(document, payment, translator),
         "notes": [*(t.vat.reason for t in document.vat_totals if t.vat.reason), *document.notes],
         "chart": _chart(document, translator),
         "payment": _payment(document, payment, translator) if has_payment else None,
@@ -200,46 +199,6 @@ def _facts(document: Document, translator: Translator) -> list[str]:
         facts.append(numbers.get("vat_id", ""))
     facts += labels.describe_organiser(document, translator)
     return [fact for fact in facts if fact]
-
-
-def _row(line: Line, translator: Translator) -> list[str]:
-    period = ""
-    if line.first_day and line.last_day:
-        period = translator.format_period(line.first_day, line.last_day)
-        # Rows of changed prices and of a market's corrections name their days in their text.
-        if line.type != "manual" and re.search(rf"(?<!\w){re.escape(period)}", line.what):
-            period = ""
-    if line.unit == "kWh":
-        quantity = translator.format_energy(line.quantity_milli)
-        price = translator.format_cents_per_kwh(line.price_micro)
-    elif line.unit == "kg":
-        quantity = f"{translator.render(Decimal(line.quantity_milli).scaleb(-3))} kg"
-        price = f"{translator.format_price(line.price_micro, translator.currency)}/kg"
-    else:
-        count = Decimal(line.quantity_milli).scaleb(-3)
-        months = Message("{count} month", "{count} months", count=count)
-        quantity = translator.render(months if line.unit == "month" else count)
-        price = translator.format_price(line.price_micro, translator.currency)
-    if line.adjustment and line.adjustment.kind == "vat":  # Its two rows differ only in the rate.
-        rate = Decimal(line.vat.rate_permille).scaleb(-1)
-        price = translator.gettext("{rate}% VAT", rate=rate)
-    return [line.what, period, quantity, price, translator.format_cents(line.net_cents)]
-
-
-def _totals(document: Document, translator: Translator) -> list[list[str]]:
-    rows = []
-    if any(total.vat.rate_permille for total in document.vat_totals):
-        rows.append((translator.gettext("Total without VAT"), document.net_cents))
-        for total in document.vat_totals:
-            rate = Decimal(total.vat.rate_permille).scaleb(-1)
-            net = translator.format_cents(total.net_cents)
-            label = translator.gettext("{rate}% VAT on {amount}", rate=rate, amount=net)
-            rows.append((label, total.vat_cents))
-    rows.append((translator.gettext("Total"), document.total_cents))
-    if prepayments := labels.list_prepayments(document, translator):
-        rows += [(label, -cents) for label, cents in prepayments]
-        rows.append((translator.gettext("Open", context="unpaid amount"), document.due_cents))
-    return [[label, translator.format_cents(cents)] for label, cents in rows]
 
 
 def _chart(document: Document, translator: Translator) -> dict[str, Any] | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.invoicing.factur_x import UNITS
+from gridpact.community.invoicing.factur_x import PAYMENT_INFORMATION, REASON, UNITS
 from gridpact.community.invoicing.pdf import XML_NAME
 from gridpact.community.invoicing.references import NUMBER
 from gridpact.community.invoicing.types import Line
@@ -40,6 +41,10 @@ class ReceivedPdf:
     first_day: date
     lines: tuple[Line, ...]
     """The rows, which lack the marks of one-off fees and corrections."""
+    notes: tuple[str, ...] = ()
+    correction_reasons: tuple[str, ...] = ()
+    earlier_cents: int = 0
+    """The member's arrears or credit, without a sign."""
 
 
 def read_pdf(file: str, content: bytes) -> ReceivedPdf:
@@ -81,6 +86,10 @@ def _read_xml(file: str, stored_form: bytes, root: _Element) -> ReceivedPdf:
     }
     is_invoice = _find(root, "ExchangedDocument/TypeCode") in ("380", "381")
     rows = root.iterfind(".//{*}IncludedSupplyChainTradeLineItem")
+    notes = [
+        (_find(note, "SubjectCode"), _find(note, "Content"))
+        for note in root.iterfind(".//{*}IncludedNote")
+    ]
     return ReceivedPdf(
         file=file,
         stored_form=stored_form,
@@ -91,6 +100,9 @@ def _read_xml(file: str, stored_form: bytes, root: _Element) -> ReceivedPdf:
         due=read_day("DueDateDateTime"),
         first_day=read_day(f"{_SETTLEMENT}/StartDateTime"),
         lines=tuple(_read_line(row, reasons) for row in rows),
+        notes=tuple(text for code, text in notes if not code),
+        correction_reasons=tuple(text for code, text in notes if code == REASON),
+        earlier_cents=int(re.sub("[^0-9]", "", dict(notes).get(PAYMENT_INFORMATION, "")) or 0),
     )
 
 

@@ -4,20 +4,27 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import replace
+from datetime import date
 from typing import TYPE_CHECKING
 
 from msgspec import UNSET
 
+from gridpact.community.database.bank import PENDING
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.set_offs import plan_set_offs
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import CarriedAmount
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import (
+    booked_until,
     dues,
+    entries_of,
     find_account,
+    read_latest_documents,
     read_set_offs,
 )
+from gridpact.community.payments.holds import find_suggested_members
+from gridpact.community.payments.reconciliation import Reconciliation
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -57,6 +64,39 @@ def announce_accounts(office: Office, bills: Sequence[ClosedBill]) -> None:
             if stays and 0 < abs(document.due_cents) < office.settings.minimum_cents:
                 document = replace(document, carried_forward=True)
             bill.documents[index] = document
+    _state_earlier_amounts(office, bills, settled)
+
+
+def _state_earlier_amounts(
+    office: Office, bills: Sequence[ClosedBill], settled: Mapping[str, int]
+) -> None:
+    """State on each invoice the arrears or the credit that the new set-offs leave."""
+    drafts = [draft for bill in bills for draft in bill.documents]
+    included = {
+        item.reference for draft in drafts for item in (draft, *(draft.brought_forward or ()))
+    }
+    before, documents = read_set_offs(office), read_latest_documents(office)
+    # A payment may have come since the bank's last statement, so the calendar does not decide.
+    known_until = booked_until(office) or date.min
+    sums: Counter[tuple[str, str]] = Counter()
+    for due in dues(office):
+        item, reference = due.item, due.item.reference
+        if due.sent or due.waits_for or item.is_sales_account or reference in included:
+            continue
+        cents = due.cents + before.get(reference, 0) - settled.get(reference, 0)
+        is_overdue = item.due < known_until and not due.carried_from
+        # A credit note is paid out, and announces that itself.
+        is_payout = reference in documents and documents[reference].kind == "self_billed"
+        if is_overdue if cents > 0 else not is_payout:
+            sums[item.member.id, parse_issuer(item.documents[-1])] += cents
+    is_pending = any(entry.state in PENDING for entry in entries_of(office).values())
+    possible_payers = find_suggested_members(Reconciliation(office)) if +sums and is_pending else {}
+    for bill in bills:
+        for index, draft in enumerate(bill.documents):
+            cents = sums[find_account(draft)]
+            is_certain = cents < 0 or bill.member not in possible_payers
+            if cents and is_certain and draft.purpose == "invoice" and not draft.is_direct:
+                bill.documents[index] = replace(draft, earlier_cents=cents)
 
 
 def _list_carried(office: Office, settled: Mapping[str, int], drafted: set[str]) -> Carried:

@@ -10,16 +10,15 @@ from __future__ import annotations
 import re
 from calendar import monthrange
 from collections.abc import Callable, Iterator
-from copy import copy
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
-from functools import cache
 from itertools import combinations
 from typing import TYPE_CHECKING
 
 from gridpact.community.contracts.seller_invoices import CORRECTED, GIFT, MIXED_PAYMENT
 from gridpact.community.invoicing.tax_rules import choose_text
+from gridpact.community.invoicing.wording import compile_wording, fill_wording
 from gridpact.community.periods import billing
 from gridpact.community.periods.market_rows import ROW_TEXTS
 from gridpact.community.periods.office_rows import UNTAXED
@@ -171,13 +170,13 @@ class _DocumentTexts:
     ) -> str | None:
         """Translate a text that has the wording of one of the messages."""
         for message in messages:
-            if match := _compile_wording(message, self._source).fullmatch(text):
+            if match := compile_wording(message, self._source).fullmatch(text):
                 values = {
                     name: (self._convert if kind == _VALUE else translate)(match[name]) or ""
                     for name, kind in message.parameters.items()
                 }
                 if all(values.values()):
-                    return _fill(message, values, self._target)
+                    return fill_wording(message, values, self._target)
         return None
 
     def _convert(self, text: str) -> str | None:
@@ -198,23 +197,6 @@ class _DocumentTexts:
         return next(
             (target.render(value) for value in values if source.render(value) == text), None
         )
-
-
-def _fill(message: Message, values: dict[str, str], translator: Translator) -> str:
-    filled = copy(message)
-    filled.parameters = dict(values)
-    return translator.render(filled)
-
-
-@cache
-def _compile_wording(message: Message, translator: Translator) -> re.Pattern[str]:
-    parts = _fill(message, {name: f"\0{name}\0" for name in message.parameters}, translator)
-    return re.compile(
-        "".join(
-            f"(?P<{part}>.+?)" if index % 2 else re.escape(part)
-            for index, part in enumerate(parts.split("\0"))
-        )
-    )
 
 
 def _list_day_ranges(text: str, translator: Translator) -> Iterator[DayRange]:

@@ -1,10 +1,13 @@
 """A member's account: set-offs, payouts that wait, write-offs and amounts carried forward."""
 
 import shutil
+from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 
+import lxml.html
 import pytest
-from tests.support.community_folder import day_file, take
+from msgspec import UNSET
+from tests.support.community_folder import day_file, statement, take
 from tests.support.document_rules import broken_rules
 from tests.support.folder_templates import copy_office
 from tests.support.sepa_office import (
@@ -19,6 +22,7 @@ from tests.support.sepa_office import (
     edit_members,
 )
 from tests.unit.apps.cli.small_run import call
+from tests.unit.apps.web.member.member_client import browse
 
 from gridpact import Community
 from gridpact.community.actions import bookings
@@ -462,3 +466,50 @@ def test_a_written_off_opening_balance_is_neither_changed_nor_paid_in_cash(close
         record_cash_payment(office, "opening-m3", 100, LATE, "", key)
     assert [error.value.problems[0].code for error in (changed, paid)] == ["written_off"] * 2
     assert account_items(office) == before
+
+
+def test_an_invoice_states_arrears_and_still_asks_only_for_its_own_amount(close_june):
+    office = close_june()
+    pay(office, BEN, 30, "2026-07-20")
+    close_month(office, 7)
+    july = list_documents(office, BEN)[-1]
+    plain = replace(july, earlier_cents=UNSET)
+    assert (july.earlier_cents, july.due_cents) == (66, 96)
+    assert page_of(july)["payment"] == page_of(plain)["payment"]
+    assert [amount for _, amount in page_of(july)["account"]["rows"]] == ["€0.96", "€0.66", "€1.62"]
+    xml = write_xml(july)
+    assert (b"DuePayableAmount>0.96<" in xml, b"0.66" in xml, broken_rules(xml)) == (True, True, [])
+    assert list_documents(office, SUN)[-1].earlier_cents is UNSET
+    with browse(office.folder, BEN, today=LATE) as client:
+
+        def read_balance():
+            page = lxml.html.fromstring(client.get(f"/me/invoices/{july.number}").text)
+            return page.xpath("//*[@id='balance']//*[@class='num' or @class='value small']/text()")
+
+        assert read_balance() == ["€1.62", "€0.96", "€0.66"]
+        pay(office, BEN, 66, "2026-08-05")
+        assert read_balance() == []
+
+
+@pytest.mark.parametrize("doubt", ["no statement", "debit under way", "unmatched transfer"])
+def test_an_amount_that_may_be_paid_is_not_called_arrears(close_june, doubt):
+    office, member = close_june(), ADA if doubt == "debit under way" else BEN
+    if doubt == "debit under way":
+        Run(office, 7, 10)
+    if doubt != "no statement":
+        pay(office, BEN, 30, "2026-07-20")
+    if doubt == "unmatched transfer":
+        path = statement(office.folder.parent, ("Ben Kern", "0,50"))
+        assert bookings.book(
+            office, [path], unlock(office.folder / KEY), date(2026, 12, 17)
+        ).unmatched
+    close_month(office, 7)
+    assert list_documents(office, member)[-1].earlier_cents is UNSET
+
+
+def test_an_invoice_states_the_credit_that_its_set_off_leaves(close_june):
+    office = close_june()
+    pay(office, BEN, 96 + 96 + 50)
+    close_month(office, 7)
+    july = list_documents(office, BEN)[-1]
+    assert (july.due_cents, july.earlier_cents) == (0, -50)

@@ -25,10 +25,11 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document
-from gridpact.community.invoicing.labels import name_kind
+from gridpact.community.invoicing.labels import name_balance, name_kind
 from gridpact.community.invoicing.payment_code import draw_payment_code
 from gridpact.community.invoicing.pdf import format_address, page_of
 from gridpact.community.invoicing.qr_bill import accepts_qr_bills, is_qr_iban, make_qr_bill
+from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.periods.issue_log import DOCUMENTS, issued_documents
 from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.community.views.anchoring import find_anchor_day, format_verify_command, read_contact
@@ -37,7 +38,7 @@ from gridpact.community.views.meters import list_meters
 from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.log import get_logger
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.kernel.proofs import ProofError
 
 _log = get_logger(__name__)
@@ -59,6 +60,16 @@ class InvoiceDetails(NamedTuple):
     texts: dict[str, Any]
     """The texts of the PDF, with labels and numbers in the reader's language."""
     check: Literal["complete", "partial", "failed"]
+
+
+class BalanceRow(NamedTuple):
+    """An amount that is open on the member's account."""
+
+    label: Message
+    cents: int
+    """Positive if the member owes it."""
+    number: str = ""
+    """The number of its document, if that has another page."""
 
 
 class Transfer(NamedTuple):
@@ -103,6 +114,8 @@ def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
         "member/invoice.html",
         invoice=_read_details(context, row),
         paid_cents=sum_payments(snapshot, row.document),
+        balance=_list_balance(snapshot, row, rows),
+        name_balance=name_balance,
         related=[other for other in rows if _is_related(row.document, other.document)],
         transfer=_describe_transfer(snapshot, row),
         parent_command=format_verify_command(context.folder.path, settings, row.document.number),
@@ -169,6 +182,29 @@ def _is_related(document: Document, other: Document) -> bool:
         second.number in (first.cancels, first.replaces, first.set_off and first.set_off.number)
         for first, second in ((document, other), (other, document))
     )
+
+
+def _list_balance(snapshot: Snapshot, row: InvoiceRow, rows: list[InvoiceRow]) -> list[BalanceRow]:
+    """List what is open today on an invoice's account; nothing if that is only the invoice."""
+    document = row.document
+    if document.kind != "invoice" or document.cancels or document.is_direct or document.rehearsal:
+        return []
+    kinds = {other.document.number: other.kind for other in rows}
+    own, others = [], []
+    # An amount that is partly in a SEPA file is due twice, with the same item.
+    for item in dict.fromkeys(due.item for due in snapshot.list_dues(row.bill.member)):
+        number, cents = item.documents[-1], item.open_cents
+        if not cents or item.is_sales_account or parse_issuer(number) != row.bill.seller:
+            continue
+        if number == document.number:
+            own.append(BalanceRow(Message("This invoice"), cents))
+        elif item.balance_type == "opening_balance":
+            others.append(BalanceRow(Message("Opening balance"), cents))
+        elif item.balance_type:
+            others.append(BalanceRow(Message("Payment on account"), cents))
+        else:
+            others.append(BalanceRow(join_messages(" ", kinds[number], number), cents, number))
+    return [*own, *others] if others else []
 
 
 def _read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:

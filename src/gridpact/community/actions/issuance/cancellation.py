@@ -90,6 +90,8 @@ def draft_cancellation(office: Office, document: Document, number: str, today: d
         account_cents=UNSET,
         brought_forward=UNSET,
         carried_forward=UNSET,
+        earlier_cents=UNSET,
+        correction_reasons=UNSET,
         notes=(),
         issued=today,
         due=today,

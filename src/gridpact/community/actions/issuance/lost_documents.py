@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
+from msgspec import UNSET
 
 from gridpact.community.actions.issuance.issue import total_nano
 from gridpact.community.invoicing.references import make_reference
+from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.invoicing.types import Adjustment, Document, Line, Vat
 from gridpact.community.periods.manual_rows import UNKNOWN_ROW
 from gridpact.core.codec import sha256
@@ -54,7 +57,16 @@ class Sources:
         self, entry: IssuedDocument, draft: Document, codes: Sequence[str]
     ) -> Document | None:
         """Return a draft in the form in which it has an entry's hash, if there is one."""
-        candidates = [draft, *filter(None, [self._apply_pdf(entry, draft)])]
+        forms = [draft, *filter(None, [self._apply_pdf(entry, draft)])]
+        # The lost statements may have settled the arrears, and version 0.3 had no second layout.
+        amounts = {draft.earlier_cents, UNSET}
+        for pdf in self.pdfs:
+            if pdf.member_number == draft.member.id and pdf.earlier_cents:
+                amounts |= {pdf.earlier_cents, -pdf.earlier_cents}
+        candidates = (
+            replace(form, earlier_cents=cents, layout=layout)
+            for form, cents, layout in product(forms, amounts, {draft.layout, UNSET})
+        )
         for candidate in (item for item in candidates if total_nano(item) == entry.total_nano):
             form = msgspec.json.encode(replace(candidate, check_code="?"))
             for code in (draft.check_code, *codes):
@@ -93,26 +105,62 @@ class Sources:
                 reference=draft.reference if pdf.earlier_number else make_reference(pdf.number),
                 issued=pdf.issued,
                 due=pdf.due,
-                lines=tuple(_mark_line(line, draft) for line in pdf.lines),
+                lines=_restore_lines(pdf.lines, draft),
             )
+            if pdf.correction_reasons:  # They have replaced the general note.
+                notes = tuple(note for note in draft.notes if note in pdf.notes)
+                document = replace(document, notes=notes, correction_reasons=pdf.correction_reasons)
             if total_nano(document) == entry.total_nano:
                 return document
         return None
+
+
+def _restore_lines(rows: Sequence[Line], draft: Document) -> tuple[Line, ...]:
+    """Return the stored lines for the rows of an XML, which shows a correction as its sums."""
+
+    def identify(line: Line) -> tuple[object, ...]:
+        return line.what, line.unit, line.first_day, line.quantity_milli, line.price_micro
+
+    sums = [shown for shown in list_shown_rows(draft) if shown.label]
+    lines: list[Line] = []
+    parts: dict[int, Line] = {}
+    for row in rows:
+        if not (shown := next((i for i in sums if identify(i.line) == identify(row)), None)):
+            lines.append(_mark_line(row, draft))
+            continue
+        sums.remove(shown)
+        # Other rows of the original may have moved a cent, or its VAT status may be lost.
+        rest_cents = row.net_cents - shown.line.net_cents
+        for position in shown.parts:
+            own = draft.lines[position]
+            line = replace(own, net_cents=own.net_cents + rest_cents, vat=row.vat)
+            parts[position], rest_cents = _copy_marks(own, line), 0
+    lines += (parts[position] for position in sorted(parts))
+
+    def rank(line: Line) -> tuple[bool, bool, int]:
+        position = draft.lines.index(line) if line in draft.lines else len(draft.lines)
+        return not line.is_on_ledger, bool(line.adjustment), position if line.adjustment else 0
+
+    # A draft has the ledger's lines first, then its fees, and then the office's other rows.
+    return tuple(sorted(lines, key=rank) if parts else lines)
+
+
+def _copy_marks(own: Line, line: Line) -> Line:
+    is_same_vat = replace(own.vat, reason="") == replace(line.vat, reason="")
+    return replace(
+        line,
+        vat=own.vat if is_same_vat else line.vat,
+        one_off_fee=own.one_off_fee,
+        adjustment=own.adjustment,
+        is_outside_scope=own.is_outside_scope if is_same_vat else UNSET,
+    )
 
 
 def _mark_line(line: Line, draft: Document) -> Line:
     """Give a row of the XML the marks of the draft's row, so that it is not billed again."""
     for own in draft.lines:
         if (own.what, own.unit, own.first_day) == (line.what, line.unit, line.first_day):
-            is_same_vat = replace(own.vat, reason="") == replace(line.vat, reason="")
-            vat = own.vat if is_same_vat else line.vat
-            return replace(
-                line,
-                vat=vat,
-                one_off_fee=own.one_off_fee,
-                adjustment=own.adjustment,
-                is_outside_scope=own.is_outside_scope if is_same_vat else line.is_outside_scope,
-            )
+            return _copy_marks(own, line)
     is_own_fee = line.unit == "month" and (line.first_day or draft.first_day) >= draft.first_day
     if line.item or line.unit == "kWh" or is_own_fee:
         return line
