@@ -2,7 +2,7 @@
 
 import signal
 from contextlib import closing, contextmanager
-from datetime import date, timedelta
+from datetime import date
 
 import pytest
 from tests.support.community_folder import with_sender
@@ -23,7 +23,8 @@ from gridpact.node.client import outages
 from gridpact.node.client.submitter import Submitter
 from gridpact.node.rpc.node_state import request_node_state
 
-DAY = date.today().replace(day=1) - timedelta(days=1)  # noqa: DTZ011 - any past month will do
+DAY = date(2025, 6, 30)
+"""The last day of a past month. It has 24 hours, unlike some 31 March or 31 October."""
 
 
 def found(parent, engine):
@@ -97,7 +98,7 @@ def test_steps_that_lose_the_quorum_take_effect_once(tmp_path, engine, request):
         invoices = community.list_invoices()
         assert sorted(row.name for row in invoices) == ["Ruth", "Silas"]
         [invoice] = (row for row in invoices if row.name == "Ruth")
-        payment = RecordCashPayment(invoice.number, 100, date.today())  # noqa: DTZ011
+        payment = RecordCashPayment(invoice.number, 100, invoice.day)
         with freeze_partners_at_next_write():
             findings = community.apply(payment, request_id="cash").findings
         assert "ledger_behind" in {finding.code for finding in findings}
