@@ -6,6 +6,8 @@ import re
 from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
+from gridpact.community.member_types import key_of
 from gridpact.community.membership import cells
 from gridpact.community.membership.columns import plain_name
 from gridpact.core.errors import shown
@@ -61,14 +63,17 @@ def read_statuses(name: str, rows: Sequence[Row], known: Mapping[str, str]) -> d
     )
     empty: dict[date, str] = {}
     filled = [(row, own) for row in rows if (own := row.read("vat", parse, empty, rule))]
-    if all(own == filled[0][1] for _, own in filled):
-        return filled[0][1] if filled else {}
     # Rows differ by their first days, unless a cell has dates of its own.
     has_dates = any(len(own) > 1 for _, own in filled)
+    if filled and not has_dates:
+        earlier = _list_earlier_rows(rows, [row for row, _ in filled])
+        filled += ((row, {FIRST_DATE: DEFAULT_STATUS}) for row in earlier)
+    if all(own == filled[0][1] for _, own in filled):
+        return filled[0][1] if filled else {}
     steps: dict[date, tuple[Row, dict[date, str]]] = {}
     for row, own in filled:
-        day = FIRST_DATE if has_dates else cells.parse_day(row.text("from") or "0000-")
-        first, other = steps.setdefault(day or FIRST_DATE, (row, own))
+        day = FIRST_DATE if has_dates else _read_first_day(row)
+        first, other = steps.setdefault(day, (row, own))
         if own != other:
             row.reject(
                 Message(
@@ -83,3 +88,24 @@ def read_statuses(name: str, rows: Sequence[Row], known: Mapping[str, str]) -> d
                 )
             )
     return {day: own[FIRST_DATE] for day, (_, own) in steps.items()}
+
+
+def _list_earlier_rows(rows: Sequence[Row], filled: Sequence[Row]) -> list[Row]:
+    """Return the rows without a status that the first row with one continues.
+
+    An empty cell usually means the status of the member's other rows. But somebody who splits a
+    metering point's row, and enters a status only in the later part, means a change.
+    """
+    first_day = min(map(_read_first_day, filled))
+    points = {key_of(row.text("point")) for row in filled}
+    return [
+        row
+        for row in rows
+        if row.text("to") and key_of(row.text("point")) in points
+        if (cells.parse_last_day(row.text("to")) or LAST_DATE) < first_day
+    ]
+
+
+def _read_first_day(row: Row) -> date:
+    # `read_holdings` reports an invalid day.
+    return (cells.parse_day(row.text("from")) if row.text("from") else None) or FIRST_DATE
