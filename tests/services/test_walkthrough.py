@@ -216,6 +216,7 @@ def send_reminder(office: KeyboardUser, mail: MailServer) -> None:
     office.press("Save", "Test message")
     office.navigate("Payments", "Open amounts")
     office.press("Reminders", "Reminders that are due")
+    office.tick("Ada Moser")  # The statement ends before the due date, so nobody is selected.
     office.press("Send by e-mail", "E-mailed")
     (letter,) = (message_from_bytes(text, policy=policy.default) for text in mail.taken)
     assert "ada@example.org" in letter["To"]

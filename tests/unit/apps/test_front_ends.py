@@ -196,7 +196,10 @@ def bill_month(user, correction):
     user.do(billing.MarkDelivered(PERIOD), page=lambda pages: pages.post(f"{CLOSING}/handed"))
 
     def remind(pages):
-        pages.submit(*[f"{PAYMENTS}/reminders"] * 2, send="on")
+        # No statement is booked yet, so the page selects nobody.
+        page = pages.open(f"{PAYMENTS}/reminders")
+        letters = re.findall(r'name="letter" value="(\w+)"', page.text)
+        pages.submit(page, f"{PAYMENTS}/reminders", send="on", letter=letters)
 
     # The command and the page write and send the reminders in one request.
     user.do(reminders.Remind(), ["remind", "--send", "--json"], remind)

@@ -28,7 +28,7 @@ def test_the_list_puts_problems_first_and_filters(own, monkeypatch):
     office = Office.open(own)
     join(office, f"{OLD}Abe Kern;{BEN};Verbrauch;;2.12.2026\nAaron;AT9;Verbrauch;angefragt;\n")
     take(office, day_file(own.parent, date(2026, 12, 2)))
-    path = write_statement(office, "12-18", 0, 0)  # Without it, nobody is overdue.
+    path = write_statement(office, "12-17", 0, 0)  # Without it, nobody is overdue.
     book(office, [path], unlock(own / KEY), date(2026, 12, 20))
     monkeypatch.setattr(listing, "PAGE_ROWS", 3)
     with clicking(own, today=date(2026, 12, 20)) as client:

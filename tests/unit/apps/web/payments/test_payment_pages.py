@@ -15,6 +15,7 @@ from tests.support.sepa_office import BEN_IBAN, Run, book_entries, close_month, 
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 from tests.unit.apps.web.payments.conftest import TODAY, read_journal, sum_account, write_statement
 from tests.unit.community.banking.test_sepa import checked
+from tests.unit.community.views.test_checks import load
 
 from gridpact.apps.web.office.payments import listing
 from gridpact.community.actions.erasure import forget
@@ -266,6 +267,7 @@ def test_reminders_are_previewed_printed_and_sent_once_but_not_in_the_demo(june)
         settings = {"server": '"127.0.0.1"', "port": server.server_address[1]}
         configure(Office.open(june), email='"o@example.org"', **settings)
         set_email(june, "m3", "ben@example.org")
+        load(Office.open(june), "07-17", 0, 0)
         with clicking(june, today=TODAY) as office:
             page, site = office.get(REMINDERS), office.app.state.site
             assert "2026-0001 · The next SEPA file collects it" in words_of(page)
@@ -293,6 +295,7 @@ def test_reminders_are_previewed_printed_and_sent_once_but_not_in_the_demo(june)
             press(office, page, "E-mail them now")
             assert "27 July 2026 E-mailed €0.96" in words_of(sent)
             assert len(server.taken) == 1
+        load(Office.open(june), "07-27", 0, 0)
         with clicking(june, today=TODAY.replace(day=28)) as office:
             form["letter"] = find_letters(office.get(REMINDERS))
             sent = ended(office, office.post(REMINDERS, data=form))

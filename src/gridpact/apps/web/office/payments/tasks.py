@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from gridpact.community.findings import Finding
     from gridpact.community.views.snapshot import Snapshot
 
+_IMPORT = Message("Import bank statement")
+
 
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """Return the tasks for open amounts, SEPA files and bank entries."""
@@ -32,14 +34,16 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         else ""
     )
     run_path = locate_run(last) if last in runs else ""
-    doubtful = check_files(finances.office)
+    doubtful, unbooked = check_files(finances.office), list(_list_unbooked(finances, run_path))
+    # One task that asks for the statement is enough.
+    is_asked = finances.coverage.gap_end or any(task.action == _IMPORT for task in unbooked)
     return [
         *_list_doubtful_files(finances, doubtful),
-        *_list_uncovered(finances),
+        *(() if is_asked else _list_uncovered(finances)),
         *_list_amount_tasks(finances),
         *(_list_downloads(finances, runs, last, doubtful) if run_path else ()),
         *_list_bank_tasks(finances, run_path),
-        *_list_unbooked(finances, run_path),
+        *unbooked,
     ]
 
 
@@ -81,7 +85,7 @@ def _list_downloads(
 def _list_uncovered(finances: Finances) -> Iterator[Task]:
     """Ask for the statement that shows whether the invoices past their deadline were paid."""
     count = sum(amount.state == "needs_statement" for amount in finances.open_amounts)
-    if count and not finances.coverage.gap_end:  # A gap has its own task.
+    if count:
         last_day = finances.coverage.last_day
         # A table of a quiet account ends with its last row, however new it is.
         hint = Message("If the account has no other entries, you can still send reminders.")
@@ -92,7 +96,7 @@ def _list_uncovered(finances: Finances) -> Iterator[Task]:
                 count=count,
             ),
             join_messages(" ", describe_extent(last_day), hint if last_day else ""),
-            Message("Import bank statement"),
+            _IMPORT,
             f"{PATH}/statements",
             "upload",
         )
@@ -141,7 +145,7 @@ def _list_bank_tasks(finances: Finances, run_path: str) -> Iterator[Task]:
         yield Task(
             Message("The books differ from the bank account"),
             finding.message,
-            Message("Import bank statement") if is_gap else Message("Review"),
+            _IMPORT if is_gap else Message("Review"),
             f"{PATH}/statements" if is_gap else f"{PATH}/entries",
             "bank",
             "bad",
@@ -222,7 +226,7 @@ def _list_unbooked(finances: Finances, run_path: str) -> Iterator[Task]:
                 count=len(days),
             ),
             Message("Due at the bank on {day}", day=min(days)),
-            Message("Import bank statement"),
+            _IMPORT,
             run_path or f"{PATH}/statements",
             "upload",
         )
