@@ -15,7 +15,7 @@ from gridpact.community.database.timeline import (
     save_timeline,
 )
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.timeline import get_timeline
+from gridpact.community.membership.timeline import OWN_PRICES, Entry, get_timeline
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.periods.differences import split_differences
@@ -25,7 +25,7 @@ from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, join_messages, verbatim
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Iterable
     from datetime import date
 
     from gridpact.community.office import Office
@@ -65,12 +65,26 @@ def record_timeline(office: Office, today: date) -> list[Finding]:
     return [Finding("differences_accepted", Level.NOTE, message)]
 
 
+def accept_values(office: Office, entries: Iterable[Entry]) -> None:
+    """Accept undated values as they are, because a person has said which days they are for."""
+    if accepted := {entry.key: entry.value for entry in entries}:
+        values = get_timeline(office).values | accepted
+        with write_database(office.folder) as db:
+            save_timeline(db, values)
+
+
+def list_undated_entries(office: Office) -> list[Entry]:
+    """Return the entries whose first day is missing, with each of the members' prices."""
+    timeline = get_timeline(office)
+    others = (entry for entry in timeline.undated.values() if entry.key != OWN_PRICES)
+    return [*others, *timeline.own_prices.values()]
+
+
 def accept_corrected_values(
     office: Office, period: str, names: Collection[str], author: str, today: date
 ) -> None:
     """Accept the undated values with which a period was corrected, and leave earlier periods."""
-    timeline = get_timeline(office)
-    if not (entries := [entry for entry in timeline.undated.values() if entry.fact in names]):
+    if not (entries := [entry for entry in list_undated_entries(office) if entry.fact in names]):
         return
     corrected, days_of = {entry.fact for entry in entries}, office.settings.days_of
     earlier = {
@@ -79,8 +93,8 @@ def accept_corrected_values(
         if days_of(name) < days_of(period)
     }
     with write_database(office.folder) as db:
-        save_timeline(db, timeline.values | {entry.key: entry.value for entry in entries})
         insert_answers(db, build_answers(earlier, LEAVE, author, today))
+    accept_values(office, entries)
 
 
 def list_adopted_facts(office: Office, period: str) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.accepted_timeline import accept_values, list_undated_entries
 from gridpact.community.actions.corrections import note_further_corrections
 from gridpact.community.actions.erasure import Erasure, forget
 from gridpact.community.actions.registration.admission import (
@@ -30,7 +31,7 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_application, set_accepting
 from gridpact.community.membership.changes import describe_billing
 from gridpact.community.membership.directory import find_person, read_people
-from gridpact.community.membership.fields import LABELS, Fields, format_member
+from gridpact.community.membership.fields import LABELS, PRICE_FROM, VAT_FROM, Fields, format_member
 from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
@@ -144,7 +145,11 @@ class EditMember(Action[Edit, Person]):
         """Store the member."""
         office = session.office
         before = _read_fields(office, self.member_id)
+        undated = list_undated_entries(office)
         apply_update(office, preview.update, session.key)
+        if any(name.startswith((PRICE_FROM, VAT_FROM)) for name in self.fields):
+            # A value from the member's first day has no date, although the form has asked for one.
+            accept_values(office, (e for e in list_undated_entries(office) if e not in undated))
         if not self.member_id:
             return ActionOutcome(preview.person, Message("The member was added."))
         after = _read_fields(office, self.member_id)

@@ -7,6 +7,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from gridpact.community.actions.accepted_timeline import accept_values
+from gridpact.community.actions.registration.editing import plan_refresh
+from gridpact.community.actions.registration.update import apply_update
 from gridpact.community.actions.settings_file import (
     SettingsText,
     check_settings,
@@ -15,22 +18,24 @@ from gridpact.community.actions.settings_file import (
     save_settings,
 )
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.database.answers import Answer, insert_answers
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.members import save_members
-from gridpact.community.database.period_facts import FEES, PRICES
-from gridpact.community.database.timeline import save_timeline
-from gridpact.community.findings import build_stop
+from gridpact.community.database.period_facts import FEES, MEMBER, PRICES
+from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.governance.fee_checks import check_fees
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.timeline import get_timeline, list_dates
+from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.membership.own_prices import date_prices
+from gridpact.community.membership.timeline import OWN_PRICES, get_timeline, list_dates
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from datetime import date
 
+    from gridpact.community.actions.registration.update import Update
     from gridpact.community.member_types import Person
     from gridpact.community.membership.timeline import Entry
     from gridpact.community.office import Office
@@ -39,8 +44,11 @@ if TYPE_CHECKING:
 class DatedValue(NamedTuple):
     """The settings or the members once a value has its first day."""
 
-    settings: SettingsText | None
-    people: list[Person]
+    settings: SettingsText | None = None
+    people: Sequence[Person] = ()
+    """The members with a dated VAT status."""
+    update: Update | None = None
+    """The change of the members whose rows are divided."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +56,7 @@ class SetFirstDay(Action[DatedValue, None]):
     """Answer from which day a value holds that was changed without a date."""
 
     key: str
-    """The value's key in the settings, such as `prices.shared`, or `vat:ID` for a member."""
+    """Its key in the settings, such as `prices.shared`, or else `vat:ID` or `members.price`."""
     day: date
     name = "first-day"
     finishes_first = True
@@ -64,6 +72,8 @@ class SetFirstDay(Action[DatedValue, None]):
             text = Message("{day} is not a possible first day. Check the year.", day=self.day)
             raise InputError([Problem("day", text)])
         digest = compute_digest(entry.value)
+        if self.key == OWN_PRICES:
+            return self._plan_prices(office, digest)
         if not entry.path:
             statuses = {day: str(value) for day, value in self._list_steps(office, entry).items()}
             member = self.key.partition(":")[2]
@@ -71,7 +81,7 @@ class SetFirstDay(Action[DatedValue, None]):
                 replace(p, member=p.member.with_vat_timeline(statuses)) if p.id == member else p
                 for p in read_people(office.folder)
             ]
-            return Plan(DatedValue(None, people), (), digest, member, needs_key=False)
+            return Plan(DatedValue(people=people), (), digest, member, needs_key=False)
         try:
             settings = self._edit(office, [entry])
         except InputError:
@@ -79,7 +89,7 @@ class SetFirstDay(Action[DatedValue, None]):
                 raise
             # Both prices have changed, and one alone would cross the other's earlier value.
             settings = self._edit(office, [e for e in undated.values() if e.fact == PRICES])
-        return Plan(DatedValue(settings, []), (), digest)
+        return Plan(DatedValue(settings), (), digest)
 
     def apply(self, session: Session, preview: DatedValue) -> ActionOutcome[None]:
         """Store the dates, and settle the unbilled days that get another price."""
@@ -87,19 +97,41 @@ class SetFirstDay(Action[DatedValue, None]):
         is_fee = get_timeline(office).undated[self.key].fact == FEES
         if preview.settings:
             save_settings(office, preview.settings, session.key, session.progress)
+        elif preview.update:
+            self._save_prices(session, preview.update)
         else:
             self._save_status(office, preview.people)
         findings = [question.finding for question in list_timeline_questions(office)]
         summary = Message("The new value of {key} holds from {day}.", key=self.key, day=self.day)
         return ActionOutcome(None, summary, [*(check_fees(office) if is_fee else ()), *findings])
 
-    def _save_status(self, office: Office, people: list[Person]) -> None:
-        # A status that has always held has no dates, and would be asked about again.
-        [status] = (p.member.vat_timeline for p in people if p.id == self.key.partition(":")[2])
-        values, stored = get_timeline(office).values, read_people(office.folder)
+    def _plan_prices(self, office: Office, digest: str) -> Plan[DatedValue]:
+        timeline = get_timeline(office)
+        earlier = {key: (timeline.values[key], self.day) for key in timeline.own_prices}
+        people = [date_prices(person, earlier) for person in read_people(office.folder)]
+        update = plan_refresh(office, people)
+        findings = list_findings("correction", Level.NOTE, (c.describe() for c in update.changes))
+        return Plan(DatedValue(update=update), findings, digest)
+
+    def _save_prices(self, session: Session, update: Update) -> None:
+        office, day = session.office, self.day.isoformat()
+        answers = [
+            Answer(
+                key, e.fact.removeprefix(MEMBER), str(e.value), day, session.author, session.today
+            )
+            for key, e in get_timeline(office).own_prices.items()
+        ]
+        apply_update(office, update, session.key)
+        accept_values(office, get_timeline(office).own_prices.values())
         with write_database(office.folder) as db:
-            save_members(db, people, stored)
-            save_timeline(db, values | {self.key: status})
+            insert_answers(db, answers)
+
+    def _save_status(self, office: Office, people: Sequence[Person]) -> None:
+        write_people(office.folder, people)
+        # A status that has always held has no dates, and would be asked about again.
+        accept_values(
+            office, (e for e in get_timeline(office).undated.values() if e.key == self.key)
+        )
 
     def _edit(self, office: Office, entries: list[Entry]) -> SettingsText:
         stored = read_settings_text(office.folder)

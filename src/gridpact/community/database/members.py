@@ -130,7 +130,7 @@ def erase_member(db: Connection, member_id: str) -> None:
     db.execute("DELETE FROM vat_steps WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM answers WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM ended_holdings WHERE member_id = ?", (member_id,))
-    db.execute("DELETE FROM timeline WHERE key = 'vat:' || ?", (member_id,))
+    db.execute("DELETE FROM timeline WHERE key || ':' LIKE '%:' || ? || ':%'", (member_id,))
     db.execute(
         "UPDATE sepa_items SET route = ''"
         " WHERE reference IN (SELECT reference FROM payment_references WHERE member_id = ?)",

@@ -9,12 +9,13 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.period_facts import FEES, PRICES, TARIFF, VAT
+from gridpact.community.database.period_facts import FEES, MEMBER, PRICES, TARIFF, VAT
 from gridpact.community.database.timeline import Value, read_stored_tariffs, read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.own_prices import group_rows, list_prices
 from gridpact.community.tariffs.steps import TariffSteps, convert_tariffs, replace_days
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
@@ -23,13 +24,16 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Holding
     from gridpact.community.office import Office
 
+OWN_PRICES = "members.price"
+"""The key under which the first day of members' own prices and tariff names is asked for."""
+
 
 class Entry(NamedTuple):
     """One value of the timeline."""
 
     key: str
     path: tuple[str, ...]
-    """Its place in the settings; empty for a member's VAT status."""
+    """Its place in the settings; empty for a member's VAT status or price."""
     fact: str
     """The name under which a correction applies it."""
     subject: Message
@@ -38,6 +42,8 @@ class Entry(NamedTuple):
     """The first settled day that depends on it, if there is one."""
     has_gap: bool = False
     """Whether it has no value before its first date. Otherwise the first value applies earlier."""
+    until: date = date.max
+    """The last day that depends on it."""
 
     def get_value(self, value: Value, day: date) -> float | str | None:
         """Return what one of this entry's values says about a day."""
@@ -58,7 +64,7 @@ class Entry(NamedTuple):
         return any(
             self.get_value(accepted, day) != self.get_value(self.value, day)
             for day in (self.since, *list_dates(accepted))
-            if self.since <= day < first_named
+            if self.since <= day < first_named and day <= self.until
         )
 
 
@@ -71,6 +77,8 @@ class Timeline(NamedTuple):
     """The entries whose first day is missing, by key."""
     tariffs: dict[str, TariffSteps]
     """The prices at which the tariffs are billed."""
+    own_prices: dict[str, Entry]
+    """Members' prices whose first day is missing. `OWN_PRICES` stands for them in `undated`."""
 
 
 def list_dates(value: Value) -> list[date]:
@@ -96,21 +104,30 @@ def get_tariffs(office: Office) -> Mapping[str, TariffSteps]:
 
 def _compare(office: Office) -> Timeline:
     accepted, stored = read_timeline(office.folder), read_stored_tariffs(office.folder)
-    timeline = Timeline({}, {}, convert_tariffs(office.settings.tariffs))
+    timeline = Timeline({}, {}, convert_tariffs(office.settings.tariffs), {})
     periods = list(map(office.settings.days_of, office.issued_periods()))
     for entry in _list_entries(office):
         is_tariff = entry.fact.startswith(TARIFF)
         # Members have paid the common price for a tariff that the settings lacked.
         old = accepted.get(entry.key, {} if is_tariff and accepted else entry.value)
+        undated = timeline.own_prices if entry.fact.startswith(MEMBER) else timeline.undated
         if entry.is_undated_change(old):
-            timeline.undated[entry.key] = entry
-        timeline.values[entry.key] = old if entry.key in timeline.undated else entry.value
+            undated[entry.key] = entry
+        timeline.values[entry.key] = old if entry.key in undated else entry.value
         if is_tariff and accepted and entry.since:
             name = entry.path[-1]
             steps, billed = timeline.tariffs.get(name, ()), stored.get(name, ())
             for first_day, last_day in periods:
                 steps = replace_days(steps, billed, first_day, last_day)
             timeline.tariffs[name] = billed if entry.key in timeline.undated else steps
+    if timeline.own_prices:  # A table may change hundreds at once, which is one question.
+        first, *others = timeline.own_prices.values()
+        more = Message(
+            "and of {count} other point", "and of {count} other points", count=len(others)
+        )
+        subject = join_messages(", ", first.subject, more if others else "")
+        timeline.undated[OWN_PRICES] = first._replace(key=OWN_PRICES, subject=subject)
+        timeline.values[OWN_PRICES] = timeline.values[first.key]
     return timeline
 
 
@@ -148,6 +165,10 @@ def _list_entries(office: Office) -> Iterator[Entry]:
         start = _find_start(h for h in member.holdings if h.gives or not priced)
         subject = Message("VAT of {name}", name=member.name)
         yield Entry(key, (), key, subject, member.vat_timeline, _find_first(days, start))
+        subject, fact = Message("Price of {name}", name=member.name), f"{MEMBER}{person.id}"
+        for key, rows in group_rows(person).items():
+            since = _find_first(priced, rows[0].first_day)
+            yield Entry(key, (), fact, subject, list_prices(rows), since, until=rows[-1].last_day)
 
 
 def _find_start(holdings: Iterable[Holding]) -> date:

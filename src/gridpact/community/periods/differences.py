@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
 
@@ -17,11 +18,11 @@ from gridpact.community.database.period_facts import (
     FeeSchedule,
     PeriodFacts,
 )
+from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.periods.ended_holdings import (
     compare_holdings,
-    list_priced_ended_days,
     select_held,
 )
 from gridpact.community.periods.series import Series, classify_vat
@@ -40,7 +41,7 @@ from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.invoicing import Vat
@@ -60,6 +61,8 @@ class Difference(NamedTuple):
     first_day: date | None = None
     last_day: date | None = None
     """The first and the last day that differ, for prices, tariffs and metering points."""
+    by_day: Mapping[date, Sequence[Any]] = MappingProxyType({})
+    """The billed and the present prices, fees, metering points or VAT of each day, for readers."""
 
     @property
     def values(self) -> str:
@@ -129,14 +132,16 @@ def compare_tariffs(office: Office, period: str) -> Iterator[Difference]:
             if holding.tariff == name
         ]
         changes = {
-            day: tuple("-" if price is None else cents_text(price) for price in prices)
+            day: prices
             for day in filter(settings.has_own_prices, days_between(*settings.days_of(period)))
             if len(set(prices := [get_tariff_price(steps, day) for steps in versions])) > 1
             and select_held(holdings, day)
         }
         if changes:
             subject = Message("Tariff “{name}”, in cents per kWh", name=name)
-            yield _describe_changes(f"{TARIFF}{name}", subject, changes)
+            yield _describe_changes(
+                f"{TARIFF}{name}", subject, changes, lambda p: "-" if p is None else cents_text(p)
+            )
 
 
 def _compare_members(facts: BillingFacts, period: str) -> Iterator[Difference]:
@@ -144,19 +149,23 @@ def _compare_members(facts: BillingFacts, period: str) -> Iterator[Difference]:
     office = facts.office
     if records := read_ended_holdings(office.folder):
         first_day, last_day = office.settings.days_of(period)
-        days = [day for day in list_priced_ended_days(office) if first_day <= day <= last_day]
+        days = [day for day in list_ended_days(office) if first_day <= day <= last_day]
         for member, changes in compare_holdings(records, facts.people.values(), days).items():
             subject = Message("Metering points of {name}", name=facts.people[member].member.name)
             yield _describe_changes(f"{MEMBER}{member}", subject, changes)
 
 
 def _describe_changes(
-    fact: str, subject: Message, changes: Mapping[date, Sequence[object]]
+    fact: str,
+    subject: Message,
+    changes: Mapping[date, Sequence[Any]],
+    write: Callable[[Any], str] = str,
 ) -> Difference:
     billed, present = (
-        describe_by_day((day, values[side]) for day, values in changes.items()) for side in (0, 1)
+        describe_by_day((day, write(values[side])) for day, values in changes.items())
+        for side in (0, 1)
     )
-    return Difference(fact, subject, billed, present, min(changes), max(changes))
+    return Difference(fact, subject, billed, present, min(changes), max(changes), changes)
 
 
 def describe_settled_prices(office: Office, period: str) -> str:
@@ -179,13 +188,19 @@ def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
         for item in facts.select_fees(member, period, is_valid=is_valid)
     }
 
+    def select(schedule: FeeSchedule) -> FeeSchedule:
+        # A one-off fee that the period has not billed goes on the next invoice by itself.
+        fees = schedule.others.items()
+        own = {key: fee for key, fee in fees if fee.per.endswith("-month") or key in one_off}
+        return replace(schedule, others=own)
+
     def describe(schedule: FeeSchedule) -> str:
         amounts = {"fee_per_month": schedule.per_month}
         parts = []
         for key, fee in sorted(schedule.others.items()):
             if fee.per.endswith("-month"):
                 amounts[f"{key} ({fee.per})"] = fee.amount
-            elif key in one_off:  # Any other goes on the next invoice by itself.
+            else:
                 steps = (
                     (day, f"{fee.amount[day]:g}") for day in sorted(fee.amount) if day <= days[-1]
                 )
@@ -198,9 +213,12 @@ def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
                 )
         return ", ".join(parts) or "0"
 
-    billed, present = describe(recorded.fees), describe(present_fees)
+    schedules = select(recorded.fees), select(present_fees)
+    billed, present = map(describe, schedules)
     if billed != present:
-        yield Difference(FEES, Message("Fees"), billed, present)
+        yield Difference(
+            FEES, Message("Fees"), billed, present, by_day=dict.fromkeys(days, schedules)
+        )
     elif recorded.accepted:
         subject = Message(
             "Fees of {count} member, which were invoiced differently",
@@ -265,11 +283,9 @@ def _compare_vat(facts: BillingFacts, period: str) -> Iterator[Difference]:
                 if seller
                 else Message("VAT of the community")
             )
-            billed, present = (
-                describe((day, get_vat(series, day)) for day in days)
-                for get_vat in (facts.get_vat, facts.get_present_vat)
-            )
-            yield Difference(name_vat_fact(seller), subject, billed, present)
+            vats = {d: (facts.get_vat(series, d), facts.get_present_vat(series, d)) for d in days}
+            billed, present = (describe((d, vats[d][side]) for d in days) for side in (0, 1))
+            yield Difference(name_vat_fact(seller), subject, billed, present, by_day=vats)
 
 
 def adopt_settings(

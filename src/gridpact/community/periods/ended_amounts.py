@@ -89,7 +89,7 @@ def compare_terms(
     """
     amounts = EndedAmounts(Counter(), set())
     common = {day: prices for day in before.prices if (prices := get_settled_prices(office, day))}
-    for member, parcel, energy_wh in _read_parcels(office, settled, common):
+    for member, parcel, energy_wh in _read_parcels(office, settled, common) if common else ():
         day, sources = parcel.day, _find_sources(settled[member], parcel, common[parcel.day])
         old, new = (
             [terms.list_holders(h.point, day) for h in sources] for terms in (before, after)

@@ -19,13 +19,9 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Holding, Person
     from gridpact.community.office import Office
+    from gridpact.community.periods.billing import Kind
 
 _DAY = timedelta(days=1)
-
-
-def list_priced_ended_days(office: Office) -> list[date]:
-    """Return the ended days that have the office's prices, and not a market's or a contract's."""
-    return list(filter(office.settings.bills_own_prices, list_ended_days(office)))
 
 
 def clip_holdings(
@@ -58,7 +54,7 @@ def plan_records(
     office: Office, known: Sequence[Person], people: Sequence[Person]
 ) -> dict[str, EndedHoldings]:
     """Return the records to store before `people` replace the `known` members."""
-    if not (days := list_priced_ended_days(office)):
+    if not (days := list_ended_days(office)):
         return {}
     stored, before = read_ended_holdings(office.folder), {p.id: p.member.holdings for p in known}
     return {
@@ -97,6 +93,17 @@ def adopt_holdings(
         *clip_holdings(record.billed, last_day + _DAY),
     )
     return EndedHoldings(record.last_day, record.settled, billed)
+
+
+def list_changed_kinds(old: Iterable[Holding], new: Iterable[Holding], day: date) -> set[Kind]:
+    """Return the kinds of documents whose metering points differ on a day."""
+    before, after = ({key_of(h.point): h for h in select_held(side, day)} for side in (old, new))
+    moved = [(before | after)[point] for point in before.keys() ^ after.keys()]
+    sides: dict[Kind, bool] = {
+        "invoice": any(holding.takes for holding in moved),
+        "self_billed": any(holding.gives for holding in moved),
+    }
+    return {kind for kind, differs in sides.items() if differs}
 
 
 def describe_points(holdings: Iterable[Holding], day: date) -> str:

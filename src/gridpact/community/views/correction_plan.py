@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from datetime import date
 from functools import cache, partial
-from itertools import groupby, product
+from itertools import filterfalse, groupby, product
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from gridpact.community.database.ended_holdings import EndedHoldings, read_ended_holdings
 from gridpact.community.database.manual_rows import ManualRow
 from gridpact.community.database.period_facts import MEMBER, PRICES, TARIFF, PeriodFacts
+from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.timeline import get_tariffs
@@ -25,7 +26,7 @@ from gridpact.community.periods.ended_amounts import EndedAmounts, EndedTerms, c
 from gridpact.community.periods.ended_holdings import (
     adopt_holdings,
     complete_record,
-    list_priced_ended_days,
+    list_changed_kinds,
 )
 from gridpact.community.periods.series import Series
 from gridpact.community.readings.day_prices import PriceRule
@@ -133,6 +134,7 @@ def plan_correction(
     energy = _plan_open_days(office, plan)
     ended = _plan_ended_days(office, plan, before)
     after.changed |= plan.facts
+    after.ended_holdings = after.ended_holdings | plan.holdings
     _plan_rows(plan, after, ended, entered or {})
     for row in plan.rows:
         last_day = row.days[1] if row.days else today
@@ -171,12 +173,13 @@ def _plan_open_days(office: Office, plan: CorrectionPlan) -> Counter[tuple[Serie
 
 def _plan_ended_days(office: Office, plan: CorrectionPlan, facts: BillingFacts) -> EndedAmounts:
     """Plan the records of the days that have ended, and return their amounts."""
-    settings, ended = office.settings, list_priced_ended_days(office)
+    settings, ended = office.settings, list_ended_days(office)
     periods = {period for prefix in (PRICES, TARIFF, MEMBER) for period, _ in plan.select(prefix)}
     if not (days := [day for day in ended if settings.period(day) in periods]):
         return EndedAmounts(Counter(), set())
     rule, stored = PriceRule(office), read_ended_holdings(office.folder)
-    old_prices = {day: prices for day in days if (prices := rule.get_billed(day))}
+    priced = filter(settings.bills_own_prices, days)
+    old_prices = {day: prices for day in priced if (prices := rule.get_billed(day))}
     new_prices = dict(old_prices)
     for period, _ in plan.select(PRICES):
         changes = find_price_changes(office, period)
@@ -193,12 +196,17 @@ def _plan_ended_days(office: Office, plan: CorrectionPlan, facts: BillingFacts) 
         record = plan.holdings.get(member, old[member])
         plan.holdings[member] = adopt_holdings(record, present[member], *settings.days_of(period))
     new = old | plan.holdings
-    return compare_terms(
+    amounts = compare_terms(
         office,
         {member: record.settled for member, record in old.items()},
         EndedTerms({m: old[m].billed for m in old}, get_tariffs(office), old_prices),
         EndedTerms({m: new[m].billed for m in new}, plan.tariffs, new_prices),
     )
+    # A market's amounts belong to a member's orders, and not to a metering point.
+    for day, member in product(filterfalse(settings.has_own_prices, days), plan.holdings):
+        kinds = list_changed_kinds(old[member].billed, new[member].billed, day)
+        amounts.unknown.update((Series(member, kind), day) for kind in kinds)
+    return amounts
 
 
 def _plan_rows(

@@ -6,8 +6,9 @@ from datetime import date, timedelta
 from shutil import copytree
 
 import pytest
+from tests.support import trading_invoices
 from tests.support.community_folder import ADA, BEN, day_file, join, new_office, take
-from tests.support.ended_days import end_days_until
+from tests.support.ended_days import end_days_until, end_period
 from tests.support.tariff_settings import edit_settings, time_table
 from tests.unit.apps.web.member.member_client import browse
 from tests.unit.apps.web.office_client import words_of
@@ -29,6 +30,7 @@ from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import update_of
+from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.invoicing.labels import summarize
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.ledger_days import list_ended_days
@@ -42,6 +44,7 @@ from gridpact.community.views.document_texts import translate_document
 from gridpact.community.views.timeline_questions import (
     list_open_differences,
     list_timeline_questions,
+    list_undated_changes,
 )
 from gridpact.core.model import LineKind
 from gridpact.core.text.translation import Translator
@@ -179,7 +182,7 @@ def test_a_manual_row_for_the_same_ended_days_is_pointed_out(books):
 def test_amounts_follow_corrected_readings_and_spare_own_prices(books):
     take(books.office, day_file(books.folder.parent, DAYS[0], sun=0.5))
     table = write_table().replace("Status\n", "Status;Preis ct/kWh\n")
-    join(books.office, table.replace(";\n", ";;\n").replace("private\n", "private;10\n"))
+    enter_table(books, table.replace(";\n", ";;\n").replace("private\n", "private;10\n"))
     end_days(books, 2)
     edit_settings(books.office, shared=CORRECTED, delivered="{2026-01-01 = 10, 2026-11-01 = 9}")
     assert list_amounts(books) == [("Ada", -24)]
@@ -244,6 +247,8 @@ def add_column(table, name, *cells):
 def enter_table(books, table):
     (path := books.folder / "m.csv").write_text(table, "utf-8")
     books.apply(ImportMembers(path))
+    if list_undated_changes(books.office):
+        books.apply(SetFirstDay("members.price", DAYS[0]))
     return list_amounts(books)
 
 
@@ -269,7 +274,7 @@ def test_another_share_on_ended_days_is_only_a_warning(books, column):
 
 
 def test_each_change_of_a_tariff_is_compared_with_the_billed_price(books):
-    join(books.office, add_column(write_table(), "Preis ct/kWh", 21, ""))
+    enter_table(books, add_column(write_table(), "Preis ct/kWh", 21, ""))
     end_days(books, 2)
     path = books.folder / "community.toml"
     text = path.read_text("utf-8").replace("\n[tariffs]", "\n[tariffs]\nsocial = 11")
@@ -304,3 +309,16 @@ def test_the_refund_of_a_price_correction_is_not_printed_as_a_saving(books, sun,
     invoice = replace(books.new[0], lines=lines)
     invoice = replace(invoice, elsewhere_cents=27 * invoice.energy_wh // 1000)
     assert re.findall(r"\d\.\d\d", " ".join(summarize(invoice, Translator("en")))) == amounts
+
+
+def test_a_market_asks_for_the_amounts_of_a_handover_on_ended_days(tmp_path):
+    books = Books(trading_invoices.invoice_november(tmp_path))
+    trading_invoices.catch_up(books.folder, 32 + books.office.settings.correction_days)
+    end_period(books.folder, NOVEMBER)
+    assert list_ended_days(books.office)[:2] == list(DAYS)
+    table = trading_invoices.TABLE.replace("Verbrauch;01.12.2026;;;", "Verbrauch;29.11.2026;;;")
+    assert enter_table(books, table) == [("Ben Kern", None)]
+    bill(books, **{"2026-11:m3": -50})
+    assert [(row.name, row.net_cents) for row in list_waiting_rows(books.office)] == [
+        ("Ben Kern", -50)
+    ]

@@ -6,6 +6,7 @@ from shutil import copytree
 
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, day_file, new_office, take
+from tests.support.ended_days import end_period
 from tests.support.tariff_settings import edit_settings
 from tests.unit.community.actions.test_past_periods import (
     Books,
@@ -37,8 +38,8 @@ USUAL = {ADAS: 96, BENS: 88, SUNS: 160}
 """On each day, Ada buys 8 kWh at 12 cents and Ben at his tariff's 11, and Sun sells them at 10."""
 
 
-def write_table(status="private"):
-    members = [("Ada", ADA, "Verbrauch", "", ""), ("Ben", BEN, "Verbrauch", "social", "")]
+def write_table(status="private", tariff=""):
+    members = [("Ada", ADA, "Verbrauch", tariff, ""), ("Ben", BEN, "Verbrauch", "social", "")]
     rows = (
         f"{';'.join(cells)};{first};{last};Weg 1;4020;Linz;ATU12345675\n"
         for cells in (*members, ("Sun", SUN, "Erzeugung", "", status))
@@ -144,6 +145,23 @@ def test_without_an_answer_close_warns_and_the_question_stays(books, key):
     assert "first_day_missing" in books.codes
     assert raise_code(books.apply, BILL) == {"question_not_open"}
     assert list_ids(books) == [f"first-day:{key}"]
+
+
+@pytest.mark.parametrize("has_ended", [False, True])
+@pytest.mark.parametrize(("first_day", "days"), [(DAYS[2], 1), (DAYS[1], 2), (date(2020, 1, 1), 3)])
+def test_a_members_new_tariff_gets_a_first_day_that_the_same_table_keeps(
+    books, has_ended, first_day, days
+):
+    if has_ended:
+        end_period(books.folder, NOVEMBER)
+    findings = import_table(books, tariff="social").findings
+    assert "first_day_missing" in [item.code for item in findings]
+    books.apply(SetFirstDay("members.price", first_day))
+    assert list_ids(books) == ["correction"] * (has_ended and days > 1)
+    if list_ids(books):
+        books.apply(BILL)
+    import_table(books, tariff="social")
+    assert (list_ids(books), close_december(books)[ADAS]) == ([], 96 - 8 * days)
 
 
 def test_the_answer_writes_the_dates_into_the_settings(books):

@@ -85,10 +85,15 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
     return Edit(person, update)
 
 
-def plan_refresh(office: Office) -> Update:
-    """Plan a re-import of the stored members, so that changed settings reach the ledger."""
+def plan_refresh(office: Office, people: list[Person] | None = None) -> Update:
+    """Plan a re-import of the stored members, so that changed settings reach the ledger.
+
+    Args:
+        people: the stored members with changes of their own, if there are any.
+    """
     known = read_people(office.folder)
-    entries = _list_entries(office, [person for person in known if not person.is_forgotten])
+    members = [person for person in people or known if not person.is_forgotten]
+    entries = _list_entries(office, members)
     return plan_update(office, known, identify_entries(office, known, entries), entries)
 
 

@@ -15,6 +15,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.ended_holdings import read_ended_holdings, save_ended_holdings
 from gridpact.community.database.members import save_members
 from gridpact.community.database.timeline import save_tariffs
+from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.changes import describe_differences, warn_about_past_days
 from gridpact.community.membership.column_mapping import read_mappings, remember_mapping
 from gridpact.community.membership.directory import read_people
@@ -23,12 +24,12 @@ from gridpact.community.membership.identity import identify_members
 from gridpact.community.membership.invoice_details import describe_obstacles
 from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.mandates import read_debited_mandates
+from gridpact.community.membership.own_prices import keep_first_days
 from gridpact.community.membership.recovery import recover_members
 from gridpact.community.membership.table import read_members
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.ended_holdings import (
     compare_holdings,
-    list_priced_ended_days,
     plan_records,
 )
 from gridpact.community.periods.issue_log import read_closed_bills, require_issued
@@ -119,7 +120,7 @@ def update_of(office: Office, path: Path, columns: Mapping[str, str] | None = No
         chosen=columns,
         remembered=read_mappings(office.folder),
     )
-    people = identify_entries(office, known, table.entries)
+    people = keep_first_days(office.folder, known, identify_entries(office, known, table.entries))
     update = plan_update(correct_open_tariffs(office), known, people, table.entries)
     return update._replace(
         remarks=[*_warn_about_table(office, table, people), *update.remarks],
@@ -239,7 +240,7 @@ def _check_ended_days(
     """Return the members whose ended days a question covers, and a remark on each new one."""
     if not ended:
         return set(), []
-    records, days = {**read_ended_holdings(office.folder), **ended}, list_priced_ended_days(office)
+    records, days = {**read_ended_holdings(office.folder), **ended}, list_ended_days(office)
     before, after = (compare_holdings(records, group, days) for group in (known, people))
     remarks = [
         Message(
