@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from datetime import date, timedelta
 from decimal import Decimal
+from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community import clock
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
+    from gridpact.ledger.days.types import MarkedPoint
 
 
 class Limits(NamedTuple):
@@ -156,18 +157,27 @@ def measure_peak_w(office: Office, member: str, days: Iterable[date]) -> int:
     for day in days:
         if (readings := energy_of(office, member, day)) is None:
             continue
-        fed_in_wh = Counter[int]()
-        for point in readings.points:
-            measured_wh = dict(enumerate(point.given_wh))
-            for index in (*point.estimated, *point.substitute, *point.provisional):
-                measured_wh.pop(index, None)
-            fed_in_wh.update(measured_wh)
         # Readings keep the interval of their file, and a day has 23 to 25 hours.
         intervals = max((len(point.given_wh) for point in readings.points), default=0)
         day_s = midnight_s(day + timedelta(days=1), zone) - midnight_s(day, zone)
-        peak_wh = max(fed_in_wh.values(), default=0)
+        peak_wh = _find_peak_wh(readings.points)
         peak_w = max(peak_w, peak_wh * SECONDS_PER_HOUR * intervals // day_s)
     return peak_w
+
+
+def _find_peak_wh(points: Sequence[MarkedPoint]) -> int:
+    """Return the highest measured feed-in of some metering points together in one interval."""
+    rows = []
+    for point in points:
+        measured_wh = list(point.given_wh)
+        for index in (*point.estimated, *point.substitute, *point.provisional):
+            if index < len(measured_wh):  # A point that only consumes has no feed-in to mark.
+                measured_wh[index] = 0
+        rows.append(measured_wh)
+    # The to-do list asks this for every producer and day, and most have one metering point.
+    if len(rows) == 1:
+        return max(rows[0], default=0)
+    return max(map(sum, zip_longest(*rows, fillvalue=0)), default=0)
 
 
 def _to_kw(power_w: int) -> Decimal:

@@ -96,7 +96,11 @@ def _ask_about_lasting_warnings(office: Office) -> Iterator[Question]:
     # Without an answer, this takes a pass over the producers' readings.
     if code in office.settings.acknowledged or _LASTING[code] in read_answers(office.folder):
         return
-    if texts := mode.warn_about_duties(_list_recent_days(office)) or mode.warn_about_duties():
+    days = _list_recent_days(office)
+    # Where many producers would make all days slow, a few days show the duties already. Without
+    # days, today's registered plants count, and sellers are always checked in one way.
+    spans = [days[-3:], days, []] if days and mode.issuer == "community" else [[]]
+    if texts := next(filter(None, map(mode.warn_about_duties, spans)), None):
         # An organiser's market has a paragraph for each seller, which its own page lists.
         text = join_messages(" ", *texts[:2], "…" if texts[2:] else "")
         finding = Finding("supplier_duties", Level.WARNING, text)

@@ -15,6 +15,7 @@ from gridpact.apps.web.office.tasks import Task
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.community.actions.questions import LeaveAsItIs, hash_question
+from gridpact.community.membership.column_mapping import FEE
 from gridpact.community.views.questions import list_questions
 from gridpact.core.text.translation import Message
 
@@ -107,6 +108,8 @@ def _build_task(question: Question) -> Task:
     title, action, path = _REMEDIES[finding.code]
     if finding.code == "tariff_without_price":
         path += f"?{urlencode({'tariff': finding.values['tariff']})}"
+    elif (finding.code, question.value) == ("column_doubtful", FEE):  # No field could take it.
+        action, path = Message("Add a manual row"), "/office/corrections"
     elif question.member:
         action, path = Message("Enter details"), f"/office/members/{question.member}/edit"
     answer = {"question": question.id, "seen": hash_question(question)}
