@@ -28,6 +28,7 @@ from gridpact.community.database.period_facts import (
 from gridpact.community.database.timeline import save_tariffs
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.governance.fee_checks import require_agreed_fees
+from gridpact.community.invoicing.printable import is_printable
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.differences import record_earlier_edits
@@ -105,7 +106,7 @@ class AnswerDifferences(Action[CorrectionPlan, None]):
 
     def _require_input(self, office: Office, plan: CorrectionPlan) -> None:
         problems, reason = [], " ".join(self.reason.split())
-        if len(reason) > REASON_MAX or not reason.isprintable():
+        if len(reason) > REASON_MAX or not (reason.isprintable() and is_printable(reason)):
             text = Message(
                 "Give the reason in up to {limit} printable characters.", limit=REASON_MAX
             )

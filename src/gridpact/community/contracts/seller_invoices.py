@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from gridpact.node.storage.store import LedgerStore
 
 GIFT = Message("This energy is a gift. Nothing is charged for it.")
-CORRECTED = Message("Correction: readings or contracts of that day were added or changed later.")
+CORRECTED = Message("Correction: readings or contracts of those days were added or changed later.")
 MIXED_PAYMENT = Message(
     "Not all of these contracts are paid through the organiser, "
     "so the whole invoice is settled directly with the seller."

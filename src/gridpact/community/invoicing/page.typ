@@ -56,21 +56,26 @@
 #block(fill: green.lighten(90%), inset: 5mm, radius: 2mm, width: 100%, grid(
   columns: (auto, 1fr), column-gutter: 10mm, align: horizon,
   stack(spacing: 3.5mm, lines(d.due.split(" · ")), text(23pt, weight: "semibold", d.sum)),
-  for sentence in d.sentences {
-    for (i, part) in sentence.enumerate() { if calc.odd(i) { strong(part) } else [#part] }
-    [ ]
+  {
+    if d.account != none [#strong(d.account.summary) ]
+    for sentence in d.sentences {
+      for (i, part) in sentence.enumerate() { if calc.odd(i) { strong(part) } else [#part] }
+      [ ]
+    }
   },
 ))
 #if d.preview != "" { text(weight: "semibold", d.preview) }
 
-#let cells((what, details, quantity, price, amount)) = (
-  { [#what]; if details != "" { h(2mm); small(details) } }, quantity, price, amount,
+#let cells((what, details, quantity, price, amount), note: small) = (
+  { [#what]; if details != "" { h(2mm); note(details) } }, quantity, price, amount,
 )
 #let correction = if d.correction == none { () } else {
   let (title, rows, reasons, effect) = d.correction
   let wide(body) = table.cell(colspan: 4, body)
   let words = reasons.map(reason => [#reason]) + if effect == "" { () } else { (strong(effect),) }
-  (wide(text(green, weight: "semibold", title)), ..rows.map(cells).flatten())
+  // A box keeps the days together if they need a line of their own.
+  let row = cells.with(note: details => box(small(details)))
+  (wide(text(green, weight: "semibold", title)), ..rows.map(row).flatten())
   if words.len() > 0 { (wide(words.join(linebreak())),) }
 }
 #table(

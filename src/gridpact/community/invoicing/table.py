@@ -60,6 +60,7 @@ def format_account(
         )
     return {
         "title": translator.gettext("Your account's balance"),
+        "summary": labels.describe_earlier_amount(document, translator),
         "rows": [[translator.render(text), translator.format_cents(cents)] for text, cents in rows],
         "note": " ".join(map(translator.render, notes)),
     }

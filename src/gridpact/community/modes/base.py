@@ -66,7 +66,7 @@ class Mode(ABC):
     estimate_note: ClassVar[Message | None] = None
     """The advice to estimate, if it fits every period that waits for readings."""
     correction_note: ClassVar[Message] = Message(
-        "Correction: readings or prices of that day were changed later."
+        "Correction: readings or prices of those days were changed later."
     )
     imported_state: ClassVar[str] = "settled"
     """The word for a day whose readings are all imported."""

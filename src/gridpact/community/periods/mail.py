@@ -207,6 +207,8 @@ def compose_body(office: Office, name: str, documents: Sequence[Document], own_t
     for page, document in zip(pages, documents, strict=True):
         if document.organiser:
             page["title"] += f" ({document.seller.name})"
+        if page["account"]:
+            page["sum"] += f"\n{page['account']['summary']}"
     return translator.gettext(
         "Hello {name},\n\nattached:\n{documents}\n\n{text}\n\n{community}\n",
         name=name,

@@ -1,4 +1,4 @@
-"""The rows of a sharing community's documents: one for each price, and for each corrected day."""
+"""The stored rows of a sharing community: one for each price, and for each corrected day."""
 
 from __future__ import annotations
 

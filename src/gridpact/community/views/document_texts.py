@@ -39,6 +39,7 @@ _ROWS = (
     *ROW_TEXTS,
     Message("Correction of VAT: net amount as invoiced"),
     Message("Correction of VAT: net amount with the right VAT"),
+    Message("Correction: energy, difference to the invoiced amount"),
     # A wording that can contain another one comes before it.
     Message("{item}: difference to the printed price", item=_TEXT),
     Message("Correction of {period}: {item} (old amount)", period=_VALUE, item=_TEXT),
@@ -53,7 +54,10 @@ _SENTENCES = (
     *billing.VAT_IN_COMPARISON.values(),
     *(billing.SHARED_ROUNDING, CORRECTED, GIFT, MIXED_PAYMENT, UNTAXED),
     Message("No VAT: contractual penalties and damages are not payment for a supply."),
+    Message("Correction: readings or prices of those days were changed later."),
+    # Documents of the first layout have a row for each day, and these two notes.
     Message("Correction: readings or prices of that day were changed later."),
+    Message("Correction: readings or contracts of that day were added or changed later."),
     Message(
         "Correction: a member's readings or participation on those days changed later, "
         "which can affect every member's share."
@@ -144,7 +148,8 @@ class _DocumentTexts:
         self._sentences.pop("", None)
 
     def translate_line(self, line: Line) -> Line:
-        what = line.what if line.type == "manual" else self._translate_row(line.what)
+        is_own_text = line.type == "manual" and not line.is_supply  # Ended days are a supply.
+        what = line.what if is_own_text else self._translate_row(line.what)
         vat = replace(line.vat, reason=self.translate_note(line.vat.reason))
         return replace(line, what=what, vat=vat)
 

@@ -46,6 +46,7 @@ from gridpact.community.payments.balances import account_items, unconfirmed_refu
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.mail import compose_body
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -479,6 +480,7 @@ def test_an_invoice_states_arrears_and_still_asks_only_for_its_own_amount(close_
     assert [amount for _, amount in page_of(july)["account"]["rows"]] == ["€0.96", "€0.66", "€1.62"]
     xml = write_xml(july)
     assert (b"DuePayableAmount>0.96<" in xml, b"0.66" in xml, broken_rules(xml)) == (True, True, [])
+    assert "€0.66" in compose_body(office, "Ben", [july], "")
     assert list_documents(office, SUN)[-1].earlier_cents is UNSET
     with browse(office.folder, BEN, today=LATE) as client:
 

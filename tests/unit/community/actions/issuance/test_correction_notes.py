@@ -29,7 +29,7 @@ from gridpact.core.codec import sha256
 from gridpact.ledger.days.types import IssuedDocument
 from gridpact.node.signer.keyfile import unlock
 
-GENERAL_NOTE = "Correction: readings or prices of that day were changed later."
+GENERAL_NOTE = "Correction: readings or prices of those days were changed later."
 JANUARY = date(2027, 1, 3)
 
 
