@@ -61,7 +61,7 @@ class DailyAmounts:
     def divide_fee(self, series: Series, period: str, item: BilledLine) -> dict[date, int]:
         """Return a fee's quantity in thousandths, by day."""
         facts = self._facts
-        member, schedule = facts.people[series.member].member, facts.get(period).fees
+        member, schedule = facts.get_billed_member(series.member, period), facts.get(period).fees
         return divide_fee(member, schedule, facts.list_days(period), item)
 
     def _divide_ledger_rows(self, series: Series, rows: Sequence[BilledLine]) -> dict[date, int]:

@@ -38,7 +38,12 @@ def list_expired_periods(office: Office, today: date) -> set[str]:
         dates = (item.issued for bill in closed.get(period, ()) for item in bill.documents)
         return min(dates, default=date.min) < limit
 
-    return set(filter(has_expired, old))
+    expired = set(filter(has_expired, old))
+    unexpired = issued - expired
+    # Days end in order, so that all invoiced days before an ended one have ended too.
+    waiting = (day for day in office.open_days() if settings.period(day) in unexpired)
+    first_waiting = min(waiting, default=date.max)
+    return {period for period in expired if settings.days_of(period)[1] < first_waiting}
 
 
 def list_old_days(office: Office, today: date) -> list[date]:

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import suppress
-from dataclasses import astuple
+from dataclasses import astuple, replace
 from datetime import date, timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.manual_rows import ManualRow, read_manual_rows
 from gridpact.community.database.period_facts import FeeSchedule, PeriodFacts, read_period_facts
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
 from gridpact.community.periods.agreed_fees import get_billed_fees
+from gridpact.community.periods.ended_holdings import clip_holdings
 from gridpact.community.periods.fee_rows import infer_schedule, list_fee_differences
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.periods.manual_rows import match_rows, parse_row
@@ -27,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from gridpact.community.invoicing import Vat
-    from gridpact.community.member_types import Person
+    from gridpact.community.member_types import Member, Person
     from gridpact.community.office import Office
     from gridpact.core.text.translation import Message
 
@@ -46,6 +48,8 @@ class BillingFacts:
         self.stored = read_period_facts(office.folder)
         self.changed: dict[str, PeriodFacts] = {}
         """Facts that replace the stored ones in a plan, or are inferred because none are stored."""
+        self.ended_holdings = read_ended_holdings(office.folder)
+        """The members' metering points on ended days, which a plan may replace."""
         self.fees = get_billed_fees(office)
         """The fees of the periods that are not invoiced yet."""
 
@@ -129,6 +133,17 @@ class BillingFacts:
             FeeSchedule(label, *self.fees),
             {"": settings.vat} | self._statuses,
         )
+
+    def get_billed_member(self, member_id: str, period: str) -> Member:
+        """Return a member with the metering points by which a period's fees are billed.
+
+        On ended days, fees follow a handover only once it is billed, as the energy does.
+        """
+        member, record = self.people[member_id].member, self.ended_holdings.get(member_id)
+        if record is None or period not in self.closed:
+            return member
+        later = clip_holdings(member.holdings, record.last_day + timedelta(days=1))
+        return replace(member, holdings=(*record.billed, *later))
 
     def has_parties(self, series: Series) -> bool:
         """Return whether no party to a series is erased."""

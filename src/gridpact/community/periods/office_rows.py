@@ -94,7 +94,7 @@ class OfficeRows:
         if member in recorded.accepted:
             return []
         rows = list_fee_differences(
-            *(self.facts.people[member].member, recorded.fees, self._list_days(period)),
+            *(self.facts.get_billed_member(member, period), recorded.fees, self._list_days(period)),
             self._vat.split_fees(series, period, self.facts.select_fees(member, period)),
             partial(self.facts.get_vat, series),
         )
@@ -116,7 +116,9 @@ class OfficeRows:
             for item in facts.lines.get(series, ())
             if item.is_valid and item not in corrections
         )
-        charges = list_charges(facts.people[member].member, facts.get(period).fees, days, billed)
+        charges = list_charges(
+            facts.get_billed_member(member, period), facts.get(period).fees, days, billed
+        )
         reversals = subtract_fees([], self._vat.split_fees(series, period, corrections), get_vat)
         return [
             *fee_rows(charges, self._settings.days_of(period), get_vat),

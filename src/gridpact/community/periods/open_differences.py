@@ -78,12 +78,11 @@ def is_left(answers: Mapping[str, Answer], period: str, item: Difference) -> boo
 def _changes_fees(facts: BillingFacts, period: str) -> bool:
     """Return whether the present fees would change a member's, which a moved date may not."""
     days, schedules = facts.list_days(period), (facts.get(period), facts.get_present(period))
-    for member, person in facts.people.items():
-        billed = list(facts.select_fees(member, period))
+    for member_id in facts.people:
+        member = facts.get_billed_member(member_id, period)
+        billed = list(facts.select_fees(member_id, period))
         old, new = (
-            sum(
-                row.amount_nano for row in list_fee_differences(person.member, s.fees, days, billed)
-            )
+            sum(row.amount_nano for row in list_fee_differences(member, s.fees, days, billed))
             for s in schedules
         )
         if old != new:

@@ -73,14 +73,15 @@ def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
 
 
 def list_days_to_end(office: Office, person: Person, today: date | None) -> list[date]:
-    """Return the days that a member's erasure ends, because they still have its readings.
+    """Return the days that a member's erasure ends: the old ones up to its last readings.
 
     A member need not wait for the time that began with the invoice. In a market, a close has
     already ended these days.
     """
     if today is None or office.settings.is_trading:
         return []
-    return sorted(set(list_old_days(office, today)) & set(_list_member_days(office, person)))
+    last_day = max(_list_member_days(office, person), default=date.min)
+    return [day for day in list_old_days(office, today) if day <= last_day]
 
 
 def list_obstacles(office: Office, person: Person, today: date | None = None) -> Iterator[Message]:

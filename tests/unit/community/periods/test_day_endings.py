@@ -95,7 +95,16 @@ def test_days_wait_for_a_replacement_and_count_from_it(folder):
     assert [run_close(folder, later) for later in (100, 190, 191)] == [DAYS, DAYS, []]
 
 
-def test_an_erasure_ends_only_the_members_days_and_its_page_says_so(folder):
+def test_a_period_does_not_end_before_an_earlier_one(folder):
+    later, office, key = date(2026, 4, 1), Office.open(folder), unlock(folder / KEY)
+    rows = f"Ada;{ADA};Verbrauch;{later};{later};\nSun;{SUN};Erzeugung;{later};{later};\n"
+    join(office, TABLE + rows)
+    take(office, day_file(folder.parent, later))
+    close(office, "2026-q2", key, INVOICED)
+    assert [run_close(folder, days) for days in (10, 95, 101)] == [[*DAYS, later]] * 2 + [[]]
+
+
+def test_an_erasure_ends_no_later_days_and_its_page_says_so(folder):
     run_close(folder, 0)
     with clicking(folder, today=INVOICED) as client:
         page = client.get("/office/members/m2/erase")

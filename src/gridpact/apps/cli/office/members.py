@@ -98,7 +98,7 @@ def forget(
     """Erase a former member's personal data: readings, bill lines, address and keys.
 
     The member must have left and paid. Erasure is possible once the member's last day is invoiced
-    and older than `correction_days`. Nobody's readings of its days can be corrected afterwards.
+    and older than `correction_days`. Nobody's readings up to that day can be corrected afterwards.
 
     Example: `gridpact community forget sonnfeld "Ben Kern"`
     """
