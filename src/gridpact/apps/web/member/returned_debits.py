@@ -69,6 +69,6 @@ def describe_return(returned: MemberReturn, amount: Money, due: date) -> list[Me
             )
         case "transfer" if returned.is_own:
             step = Message("Please transfer {amount}.", amount=amount)
-        case "transfer":
+        case _:
             step = Message("Please transfer {amount} by {day}.", amount=amount, day=due)
     return [event, step]
