@@ -33,7 +33,7 @@ from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import simulate
 from gridpact.community.tariffs.steps import convert_tariffs, replace_days
-from gridpact.community.views.corrections import iterate_adjustments
+from gridpact.community.views.corrections import iterate_adjustments, iterate_waiting_energy
 from gridpact.core.text.translation import DayRange, Message, Translator
 from gridpact.core.units import NANO_PER_CENT, PERMILLE, floor_divide
 from gridpact.ledger.days.types import MemberDay, member_day_key
@@ -247,6 +247,11 @@ def _sum_amounts(
         if nano and after.has_parties(series):
             key = settings.period(day), series.member, series.kind
             scaled[key] += nano * (PERMILLE + get_vat(series, day).rate_permille)
+    # An earlier correction that still waits on the ledger will be billed with the new VAT.
+    taxed = [p for p, own in after.changed.items() if own.corrected_sellers]
+    for series, day, _, nano in iterate_waiting_energy(before, taxed):
+        rise = get_vat(series, day).rate_permille - before.get_vat(series, day).rate_permille
+        scaled[settings.period(day), series.member, series.kind] += nano * rise
     for sign, facts in ((-1, before), (1, after)):
         for series, row in iterate_adjustments(facts):
             key = row.adjustment.period if row.adjustment else "", series.member, series.kind

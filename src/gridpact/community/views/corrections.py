@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.bill_items import get_day, get_energy_wh
 from gridpact.community.invoicing.types import round_to_cents
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods import differences
 from gridpact.community.periods.agreed_fees import get_configured_fees
+from gridpact.community.periods.bill_lines import BillLines
+from gridpact.community.periods.documents import KINDS
 from gridpact.community.periods.facts import BillingFacts
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.series import Series
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
+    from datetime import date
 
     from gridpact.community.office import Office
     from gridpact.community.periods.billing import Kind, Row
@@ -53,6 +58,21 @@ def iterate_adjustments(facts: BillingFacts, party: str = "") -> Iterator[tuple[
         parties = {series.member, series.issuer} - {""}
         if parties <= facts.people.keys() and party in ("", *parties):
             yield from ((series, row) for row in rows.list_adjustments(series))
+
+
+def iterate_waiting_energy(
+    facts: BillingFacts, periods: Collection[str]
+) -> Iterator[tuple[Series, date, int, int]]:
+    """Yield the series, day, Wh and net nano of each ledger line that corrects some periods."""
+    if not (periods := [period for period in periods if period in facts.closed]):
+        return
+    with facts.office.ledger() as store:
+        index = BillLines(store, facts.office, facts.closed)
+        for series, period in product(filter(facts.has_parties, facts.lines), periods):
+            sign = -1 if series.kind == "invoice" else 1  # On the ledger, + is a credit.
+            for line in index.list_corrections(series.member, period, series.issuer):
+                if KINDS.get(line.kind) == series.kind:
+                    yield series, get_day(line), get_energy_wh(line), sign * line.amount_nano
 
 
 def list_waiting_rows(office: Office, party: str = "") -> list[PendingCorrection]:

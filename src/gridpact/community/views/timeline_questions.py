@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import date
-from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.timeline import read_timeline
@@ -16,8 +15,9 @@ from gridpact.community.periods.open_differences import find_differences
 from gridpact.community.question_types import Question
 from gridpact.community.readings.day_prices import describe_by_day
 from gridpact.community.views.correction_plan import CorrectionPlan, plan_correction
+from gridpact.community.views.value_changes import list_value_changes, name_days
 from gridpact.core.errors import InputError
-from gridpact.core.text.translation import DayRange, Message, Money, join_messages, verbatim
+from gridpact.core.text.translation import Message, Money, join_messages, verbatim
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
@@ -30,15 +30,17 @@ if TYPE_CHECKING:
 
 CORRECTION, FIRST_DAY = "correction", "first-day:"
 """The id of the question about differences, and the prefix of those about first days."""
+Steps = list[tuple[date, float | str | None]]
+"""Values of the settings with their first days; None stands for no fee or no tariff."""
 
 
 class UndatedChange(NamedTuple):
     """A value that has changed without a first day."""
 
     key: str
-    subject: Message
-    accepted: str
-    present: str
+    entry: Entry
+    accepted: Steps
+    present: Steps
     first_day: date | None
     """The first date that the new value names, if any, which is the likely answer."""
 
@@ -48,8 +50,8 @@ def list_undated_changes(office: Office) -> list[UndatedChange]:
     timeline = get_timeline(office)
     return [
         UndatedChange(
-            *(key, entry.subject, _describe_value(entry, timeline.values[key])),
-            *(_describe_value(entry, entry.value), min(list_dates(entry.value), default=None)),
+            *(key, entry, _list_steps(entry, timeline.values[key])),
+            *(_list_steps(entry, entry.value), min(list_dates(entry.value), default=None)),
         )
         for key, entry in timeline.undated.items()
     ]
@@ -83,13 +85,15 @@ def list_first_day_questions(office: Office) -> list[Question]:
         name = f"{FIRST_DAY}{change.key}"
         text = Message(
             "{subject}: {accepted} so far, and {present} now. From which day does that hold?",
-            subject=change.subject,
-            accepted=change.accepted,
-            present=change.present,
+            subject=change.entry.subject,
+            accepted=_write_steps(change.accepted),
+            present=_write_steps(change.present),
         )
         command = command_line("answer", office.folder, name, change.first_day or "YYYY-MM-DD")
-        message = join_messages(
-            " ", text, verbatim(f"Answer with `{command}`.").in_browser(verbatim(""))
+        message = join_messages(" ", text, f"Answer with `{command}`.").in_browser(
+            Message(
+                "{subject}: From which day does the new value hold?", subject=change.entry.subject
+            )
         )
         questions.append(Question(name, Finding("first_day_missing", Level.CONFIRM, message)))
     return questions
@@ -99,21 +103,13 @@ def describe_differences(
     office: Office, differences: Mapping[str, Sequence[Difference]]
 ) -> Iterator[Message]:
     """Describe each difference once for the consecutive periods that have it."""
-    spans = sorted(
-        (item.fact, item.first_day or days[0], item.last_day or days[1], item)
-        for period, items in differences.items()
-        for days in (office.settings.days_of(period),)
-        for item in items
-    )
-    for _, group in groupby(spans, lambda span: (span[0], span[3].billed, span[3].present)):
-        own = list(group)
-        _, first_day, _, item = own[0]
+    for change in list_value_changes(office.settings, differences):
         yield Message(
             "{subject}, {days}: invoiced with {billed}, but {present} now.",
-            subject=item.subject,
-            days=DayRange(first_day, own[-1][2]),
-            billed=item.billed,
-            present=item.present,
+            subject=change.subject,
+            days=change.days,
+            billed=change.billed.text,
+            present=change.present.text,
         )
 
 
@@ -160,16 +156,33 @@ def _ask_about_differences(office: Office) -> Iterator[Question]:
     remedy = verbatim(
         f"Bill the difference with the next documents with `{bill} --reason TEXT`, or leave these "
         f"periods as invoiced with `{leave}`."
-    ).in_browser(Message("Do you want to bill the difference?"))
+    )
     message = join_messages(" ", *describe_differences(office, differences), *totals, remedy)
+    question = Message("Do you want to bill the difference?")
+    message.in_browser(join_messages(" ", _summarize(office, differences), *totals, question))
     yield Question(CORRECTION, Finding("invoiced_differently", Level.WARNING, message))
 
 
-def _describe_value(entry: Entry, value: Value) -> str:
-    """Write a value as it applies to the days for which the new one names no first day."""
+def _summarize(office: Office, differences: Mapping[str, Sequence[Difference]]) -> Message:
+    """Name the values and the periods in one line, for a list that links to the details."""
+    changes = list_value_changes(office.settings, differences)
+    subjects = list(dict.fromkeys(change.subject for change in changes))
+    return Message(
+        "{subjects}: {days}.",
+        subjects=join_messages(", ", *subjects[:2], "…" if subjects[2:] else ""),
+        days=name_days(min(c.first_day for c in changes), max(c.last_day for c in changes)),
+    )
+
+
+def _list_steps(entry: Entry, value: Value) -> Steps:
+    """Return a value as it applies to the days for which the new one names no first day."""
     since, first_named = entry.since or date.min, min(list_dates(entry.value), default=date.max)
     days = sorted({since, *(day for day in list_dates(value) if since < day < first_named)})
-    values = ((day, entry.get_value(value, day)) for day in days)
+    return [(day, entry.get_value(value, day)) for day in days]
+
+
+def _write_steps(steps: Steps) -> str:
+    """Write values as the settings have them."""
     return describe_by_day(
-        (day, f"{item:g}" if isinstance(item, float) else item or "-") for day, item in values
+        (day, f"{item:g}" if isinstance(item, float) else item or "-") for day, item in steps
     )
