@@ -19,10 +19,12 @@ from gridpact.community.ledger_days import settled_day, settled_windows
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, Settings, example
 from gridpact.community.trading.terms import KEYS, format_terms
+from gridpact.community.views.timeline_questions import list_open_differences
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import new_key
 
 PATH, DECEMBER, JANUARY = "/office/settings", date(2026, 12, 1), date(2027, 1, 1)
+CORRECTIONS, NOVEMBER = "/office/corrections", date(2026, 11, 1)
 TABS = {
     "": ("", "/payments"),
     "sender": ("/sender",),
@@ -43,6 +45,11 @@ def text_of(folder):
 
 def save(client, tab, **changes):
     return submit(client, client.get(PATH + tab), "Save", **changes)
+
+
+def list_open_facts(folder):
+    differences = list_open_differences(Office.open(folder))
+    return [item.fact for items in differences.values() for item in items]
 
 
 def list_keys():
@@ -100,7 +107,6 @@ def test_a_price_changes_from_its_day_and_can_be_withdrawn(own, office):
     page = submit(office, page, "Withdraw")
     assert "Withdraw" not in page.text
     assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 120_000
-    before = text_of(own)
     page = submit(office, page, "Save", retail="29", fee_per_month="2,5")
     prices, start = Office.open(own).settings.prices, date(1971, 1, 1)
     assert (prices.retail, prices.fee_per_month) == (
@@ -109,38 +115,50 @@ def test_a_price_changes_from_its_day_and_can_be_withdrawn(own, office):
     )
     moved = submit(office, page, "Save", since="2026-12-15")
     assert "withdraw it and enter it again" in read_errors(moved)["since"]
-    submit(office, submit(office, page, "Withdraw"), "Withdraw")
-    assert text_of(own) == before
+    page = submit(office, submit(office, page, "Withdraw"), "Withdraw")
+    prices = Office.open(own).settings.prices
+    assert (prices.retail, prices.fee_per_month) == ({start: 32}, {start: 0})
+    assert page.url.path == f"{PATH}/prices"  # No question is open.
 
 
 def test_the_vat_status_changes_from_its_day(own, office):
-    before, page = text_of(own), save(office, "/payments", vat="standard")
+    page = save(office, "/payments", vat="standard")
     assert Office.open(own).settings.vat == {
         date(1971, 1, 1): "small_business",
         JANUARY: "standard",
     }
-    submit(office, page, "Withdraw")
-    assert text_of(own) == before
+    assert submit(office, page, "Withdraw").url.path == f"{PATH}/payments"
+    assert Office.open(own).settings.vat == {date(1971, 1, 1): "small_business"}
 
 
 @pytest.mark.parametrize("was_entered_late", [False, True])
-def test_a_mistake_in_invoiced_days_leads_to_its_correction(own, office, was_entered_late):
+@pytest.mark.parametrize("released", [{}, {"is_correction": "on"}])
+def test_an_invoiced_day_leads_to_its_correction(own, office, was_entered_late, released):
     if was_entered_late:
         save(office, "/prices", shared="14")
-    page = save(office, "/prices", shared="14", since="2026-11-01", is_correction="on")
-    assert "/office/corrections/periods/2026-11?fact=prices" in page.text
+    page = save(office, "/prices", shared="14", since="2026-11-01", **released)
+    assert page.url.path == CORRECTIONS
     assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 140_000
     assert settled_day(Office.open(own), date(2026, 11, 30)).price_micro_per_kwh == 120_000
 
 
-def test_an_invoiced_change_cannot_be_withdrawn(own, office):
-    dated = text_of(own).replace("retail = 32", "retail = {2026-01-01 = 32, 2026-11-15 = 30}")
-    (own / SETTINGS).write_text(dated, encoding="utf-8")
-    page = office.get(f"{PATH}/prices")
-    assert "Withdraw" not in page.text
-    data = read_form(page, "Save")[1] | {"key": "prices.retail", "day": "2026-11-15"}
-    assert "already invoiced" in office.post(f"{PATH}/withdraw", data=data).text
-    assert text_of(own) == dated
+def test_a_correction_keeps_later_changes_and_can_be_withdrawn(own, office):
+    save(office, "/prices", shared="14")
+    save(office, "/prices", shared="11", since="2026-11-01")
+    steps = {date(1971, 1, 1): 12, NOVEMBER: 11, JANUARY: 14}
+    assert (Office.open(own).settings.prices.shared, list_open_facts(own)) == (steps, ["prices"])
+    # With two later changes, the latest value and an earlier day do not say which one is meant.
+    assert list(read_errors(save(office, "/prices", since="2026-10-01"))) == ["since"]
+    submit(office, office.get(f"{PATH}/prices"), "Withdraw")
+    assert Office.open(own).settings.prices.shared == steps | {NOVEMBER: 12}
+    assert list_open_facts(own) == []
+    data = {"key": "prices.shared", "day": "2026-11-01"}
+    assert office.post(f"{PATH}/withdraw", data=data).is_error
+
+
+def test_a_value_without_a_date_leads_to_the_question_for_it(own, office):
+    page = save(office, "/file", text=text_of(own).replace("shared = 12", "shared = 13"))
+    assert (page.url.path, read_form(page, "Save")[1]["key"]) == (CORRECTIONS, ["prices.shared"])
 
 
 def test_a_wrong_value_is_kept_and_marked_at_its_field(own, office):
@@ -154,12 +172,12 @@ def test_a_wrong_value_is_kept_and_marked_at_its_field(own, office):
         ("/prices", "retail", "viel", {}),
         ("/prices", "delivered", "15", {}),
         ("/prices", "feed_in", "900", {}),
-        ("/prices", "since", "2026-11-30", {"shared": "14"}),
+        ("/prices", "since", "0202-11-30", {"shared": "14"}),
         ("/prices", "since", "morgen", {"shared": "14"}),
         ("/payments", "due_days", "1,5", {}),
         ("/payments", "since", "2026-12-01", {"billing": "quarter"}),
         ("/mail", "server", "https://mail.example", {}),
-        ("/prices/fees", "since", "2026-11-30", {"text": "Fee", "amount": "1"}),
+        ("/prices/fees", "since", "", {"text": "Fee", "amount": "1"}),
         ("/prices/time_of_day", "hours", "10:10-12:00", {"shared": "8", "delivered": "6"}),
         ("/prices/time_of_day", "delivered", "9", {"shared": "8", "hours": "10:00-12:00"}),
     ):
@@ -202,12 +220,21 @@ def test_fees_are_added_changed_and_removed(own, office):
     assert not Office.open(own).settings.fees
 
 
-def test_an_invoiced_fee_cannot_be_removed(own, office):
-    fee = '\n[fees.entry]\ntext = "Entry"\nper = "once"\namount = {2026-11-01 = 5}\n'
-    (own / SETTINGS).write_text(before := text_of(own) + fee, encoding="utf-8")
-    assert save(office, "/prices/fees?name=entry", remove="yes").status_code == 422
-    save(office, "/prices/fees?name=entry", amount="9", per="joining")
-    assert text_of(own) == before
+def test_a_fee_for_invoiced_days_is_asked_about_until_it_is_removed(own, office):
+    page = save(office, "/prices/fees", text="Meter", amount="1", since="2026-11-01")
+    assert (page.url.path, list_open_facts(own)) == (CORRECTIONS, ["fees"])
+    (key,) = Office.open(own).settings.fees
+    save(office, f"/prices/fees?name={key}", per="joining")
+    assert Office.open(own).settings.fees[key].per == "member-month"
+    save(office, f"/prices/fees?name={key}", remove="yes")
+    assert (Office.open(own).settings.fees, list_open_facts(own)) == ({}, [])
+
+
+def test_a_one_off_fee_of_an_invoiced_day_keeps_a_single_day(own, office):
+    save(office, "/prices/fees", text="Entry", per="once", amount="5", since="2026-11-01")
+    (key,) = Office.open(own).settings.fees
+    save(office, f"/prices/fees?name={key}", amount="9", since="2026-12-01")
+    assert Office.open(own).settings.fees[key].amount == {DECEMBER: 9}
 
 
 def test_a_time_window_reprices_unbilled_days(own, office):
@@ -222,7 +249,7 @@ def test_a_time_window_reprices_unbilled_days(own, office):
     assert list(read_errors(page)) == ["weekdays"]
 
 
-def test_a_tariff_takes_effect_but_never_on_invoiced_days(own, office):
+def test_a_tariff_is_entered_like_the_common_price(own, office):
     save(office, "/prices/tariffs", tariff="Firma e.U.", NAME="14", since="2026-12-01")
     table = TABLE.replace(";von\n", ";Tarif\n").replace(
         f"{ADA};Verbrauch;", f"{ADA};Verbrauch;Firma e.U."
@@ -232,10 +259,9 @@ def test_a_tariff_takes_effect_but_never_on_invoiced_days(own, office):
     page = save(office, "/prices/tariffs?name=Firma e.U.", NAME="15", since="2026-12-01")
     assert "settled again" in page.text
     assert Office.open(own).entries != entries
-    before = text_of(own)
-    page = save(office, "/file", text=before.replace("{2026-12-01 = 15}", "15"))
-    assert "would change invoiced days" in words_of(page)
-    assert text_of(own) == before
+    page = save(office, "/prices/tariffs?name=Firma e.U.", since="2026-11-01")
+    assert Office.open(own).settings.tariffs == {"Firma e.U.": {NOVEMBER: 15}}
+    assert (page.url.path, list_open_facts(own)) == (CORRECTIONS, ["tariff:Firma e.U."])
 
 
 def test_a_concurrent_edit_is_not_overwritten(own, office):
@@ -308,3 +334,6 @@ def test_before_any_readings_a_price_keeps_its_days(tmp_path):
         save(office, "/prices", fee_per_month="3", shared="13")
     prices = Office.open(folder).settings.prices
     assert (prices.shared, prices.fee_per_month) == (13, {DECEMBER: 1, JANUARY: 3})
+    with clicking(folder) as office:
+        save(office, "/prices", shared="14", since="2027-01-01")
+    assert Office.open(folder).settings.prices.shared == {date(1971, 1, 1): 13, JANUARY: 14}

@@ -42,6 +42,8 @@ def build_part(_: Community) -> Part:
             cancellation.confirm_cancellation,
             cancellation.cancel_document,
             corrections.show_corrections,
+            corrections.set_first_day,
+            corrections.answer_differences,
             corrections.preview_correction,
             corrections.correct_period,
             corrections.add_row,

@@ -14,6 +14,7 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.applications import APPLICATIONS
 from gridpact.apps.web.office.members.labels import Value, describe_value
 from gridpact.apps.web.office.members.lookup import PATH, find_member
+from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.change_requests import ApproveChange, RejectChange, ReportChange
@@ -48,7 +49,8 @@ def approve_request(request: WebRequest, number: FromPath[int]) -> Response[Any]
     path = f"{CHANGES}/{_find_request(request, number).number}"
     if not (seen := get_form(request).values.get("digest")):
         return redirect(request, path)
-    return start(request, ApproveChange(number), path, seen, partial(report, path=APPLICATIONS))
+    present = lead_to_question(request, partial(report, path=APPLICATIONS))
+    return start(request, ApproveChange(number), path, seen, present)
 
 
 @post("/members/changes/{number:int}/reject", sync_to_thread=True)

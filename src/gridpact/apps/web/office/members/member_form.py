@@ -13,6 +13,7 @@ from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.members import labels
 from gridpact.apps.web.office.members.preview import build_preview
+from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.registration.editing import Edit, list_buses
@@ -126,11 +127,12 @@ def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[An
             plan=plan,
             fields=hidden,
         )
+    present = lead_to_question(request, use.present)
     if preview.needs_confirmation:
-        return start(request, action, use.back, present=use.present)
+        return start(request, action, use.back, present=present)
     if preview.is_empty:
         return redirect(request, use.back, Message("Nothing has changed."))
-    result = use.present(apply_fresh_plan(request, action, plan, snapshot))
+    result = present(apply_fresh_plan(request, action, plan, snapshot))
     return redirect(request, result.path, result.summary)
 
 

@@ -17,6 +17,7 @@ from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.preview import build_preview
+from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members import ImportMembers
@@ -87,7 +88,9 @@ def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
         return report(outcome, PATH)
 
     action = ImportMembers(path, _read_choices(request))
-    return start(request, action, _locate(request, key), version, present)
+    return start(
+        request, action, _locate(request, key), version, lead_to_question(request, present)
+    )
 
 
 def _read_choices(request: WebRequest) -> Mapping[str, str]:

@@ -23,7 +23,7 @@ from gridpact.core.text.translation import Message, Translator, list_languages
 
 DAYS = Message("days", context="unit")
 _CONTINENTS = ("Africa", "America", "Asia", "Atlantic", "Australia", "Europe", "Indian", "Pacific")
-_VAT_STATUSES = {
+OWN_VAT_STATUSES = {
     "private": Message("No VAT: not a business"),
     "small_business": Message("Exempt as a small business"),
     "standard": Message("Standard rate"),
@@ -252,7 +252,7 @@ def build_zone_field(current: str) -> Field:
 
 def build_vat_field(profile: TaxProfile, *, of_organiser: bool = False) -> Field:
     """Return the choice among the VAT statuses of a tax profile."""
-    options = {name: _VAT_STATUSES.get(name, name) for name in profile.vat}
+    options = {name: OWN_VAT_STATUSES.get(name, name) for name in profile.vat}
     hint = Message("Members have their own status.")
     label = Message("VAT status of the community")
     if of_organiser:

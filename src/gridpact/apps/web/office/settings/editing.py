@@ -11,10 +11,11 @@ from litestar import Response
 
 from gridpact.apps.web.actions import start
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.forms import Form
+from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.office.settings.fields import (
-    IS_CORRECTION,
     SINCE,
+    Dating,
     Group,
     Timeline,
     list_fields,
@@ -47,7 +48,7 @@ SAVED = Message("The settings are saved.")
 
 
 def read_timeline(office: Office) -> Timeline:
-    """Return the first uninvoiced day and whether energy is recorded, which limit price changes."""
+    """Return the first uninvoiced day and whether any energy is recorded."""
     unbilled = first_unbilled_day(office)
     return Timeline(unbilled, find_first_day(office) is not None)
 
@@ -68,9 +69,12 @@ def fill_form(context: RequestContext, groups: Sequence[Group], entry: str = "")
     """Return a form with the stored values."""
     # The version is read first: an edit between the two reads then causes a conflict, not a loss.
     version = read_settings_text(context.folder.path).version
-    office = context.community.read().office
-    values = show_values(list_fields(groups), office.settings, context.translator, entry)
-    return Form(values | {VERSION: version, SINCE: str(propose_day(office, context.today))})
+    office, fields = context.community.read().office, list_fields(groups)
+    values = show_values(fields, office.settings, context.translator, entry)
+    # Before the first readings, a change more likely completes the setup than starts on a day.
+    has_day = read_timeline(office).has_energy or any(f.dating is Dating.REQUIRED for f in fields)
+    since = str(propose_day(office, context.today)) if has_day else ""
+    return Form(values | {VERSION: version, SINCE: since})
 
 
 def render_tab(request: WebRequest, template: str, form: Form, **values: object) -> Response[Any]:
@@ -144,8 +148,5 @@ def begin_saving(
         )
         return JobResult(repriced if days else SAVED, findings=outcome.findings)
 
-    form, office = get_form(request), get_context(request).community.read().office
-    if form.read_flag(IS_CORRECTION) and (day := form.read_date(SINCE)):
-        # Saving corrects nothing yet, so the next step is shown.
-        back = f"/office/corrections?period={office.settings.period(day)}"
-    return start(request, SaveSettings(new, mail_password, mailbox_password), back, present=present)
+    action = SaveSettings(new, mail_password, mailbox_password)
+    return start(request, action, back, present=lead_to_question(request, present))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from datetime import date, timedelta
+from datetime import date
 from secrets import token_hex
 from typing import Any, NamedTuple
 
@@ -31,6 +31,7 @@ from gridpact.apps.web.office.settings.fields import (
     Timeline,
     list_steps,
     read_changes,
+    read_since,
 )
 from gridpact.apps.web.office.settings.steps import format_value, list_step_rows
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
@@ -116,8 +117,6 @@ class _Entry(NamedTuple):
     """Empty for a new entry."""
     fields: list[Field]
     timeline: Timeline
-    is_billed: bool
-    """Whether it applied on an invoiced day."""
 
 
 @get("/settings/prices/{table:str}", sync_to_thread=True)
@@ -145,10 +144,6 @@ def save_entry(
     changes: Changes = {(table, name): None}
     if not (name and form.read_flag("remove")):
         changes = _read_entry(entry, form, office)
-    elif entry.is_billed:
-        form.problems.append(
-            Message("This cannot be removed, because it applied to invoiced days.")
-        )
     if new := check_changes(request, form, changes, "delivered" if table == TIME_PRICES else ""):
         return begin_saving(request, new, f"{PATH}/prices")
     form.values = _fill_form(context, entry).values | form.values
@@ -162,11 +157,10 @@ def _open_entry(context: RequestContext, table: str, name: str) -> _Entry:
         raise NotFoundException
     fields = TABLES[table].build_fields(settings.general_profile, context.translator)
     days = list_steps(_find_price(fields).get_value(settings, name)) if name else {}
-    is_billed = any(day < timeline.unbilled for day in days)
-    if is_billed and table == FEES:
-        fixed = {"per", "amount"} if settings.fees[name].per == "once" else {"per"}
-        fields = [replace(field, is_fixed=field.name in fixed) for field in fields]
-    return _Entry(table, name, fields, timeline, is_billed)
+    # The basis of a fee has no first day, so another one would reach all invoiced days.
+    if table == FEES and any(day < timeline.unbilled for day in days):
+        fields = [replace(field, is_fixed=field.name == "per") for field in fields]
+    return _Entry(table, name, fields, timeline)
 
 
 def _find_price(fields: list[Field]) -> Field:
@@ -194,15 +188,15 @@ def _read_entry(entry: _Entry, form: Form, office: Office) -> Changes:
         if entry.table == TIME_PRICES and len(settings.time_of_day) >= TIME_PRICES_MAX:
             message = Message("There can be at most {limit} time windows.", limit=TIME_PRICES_MAX)
             form.problems.append(message)
-    if entry.table == FEES and not entry.is_billed and form.values.get("per") == "once":
+    is_fixed = any(field.is_fixed for field in fields)
+    if (settings.fees[name].per if is_fixed else form.values.get("per")) == "once":
         fields = [replace(field, dating=field.dating and Dating.SINGLE) for field in fields]
     changes = read_changes(fields, form, settings, entry.timeline, name)
     if form.is_valid and entry.name and entry.table == TIME_PRICES:
         _check_undated_times(entry, form, changes, min(settings.time_of_day[name].shared))
     if form.is_valid and (last_day := changes.get((TIME_PRICES, name, "last_day"))):
         shared = changes.get((TIME_PRICES, name, "shared")) or settings.time_of_day[name].shared
-        earliest = max(min(shared), entry.timeline.unbilled - timedelta(days=1))
-        if last_day < earliest:
+        if last_day < (earliest := min(shared)):
             form.reject("last_day", Message("Choose {day} or a later day.", day=earliest))
     return changes
 
@@ -215,7 +209,7 @@ def _check_undated_times(entry: _Entry, form: Form, changes: Changes, first_day:
     if {key[-1] for key in changes}.isdisjoint({"hours", "weekdays", "months"}):
         return
     earliest = max(first_day, entry.timeline.unbilled)
-    if (since := entry.timeline.read_since(form)) and since > earliest:
+    if (since := read_since(form)) and since > earliest:
         message = Message(
             "Other hours, weekdays or months apply to all days that are not invoiced. Choose "
             "{day}, or give this time window a last day and add a new one.",
@@ -228,7 +222,7 @@ def _render(request: WebRequest, entry: _Entry, form: Form) -> Response[Any]:
     context = get_context(request)
     office, translator = context.community.read().office, context.translator
     titles = {row.name: row.title for row in list_entry_rows(entry.table, office, translator)}
-    steps = list_step_rows(entry.fields, office.settings, entry.timeline, translator, entry.name)
+    steps = list_step_rows(entry.fields, office.settings, translator, entry.name)
     table = TABLES[entry.table]
     title = titles.get(entry.name, table.add)
     return render_tab(request, "entry", form, entry=entry, table=table, title=title, steps=steps)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date
 from enum import Enum, auto
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from gridpact.apps.web.forms import Form
@@ -18,11 +19,9 @@ ENTRY = "NAME"
 """Placeholder in a key for the name of a fee, a tariff or a price by time of day."""
 SINCE = "since"
 """Name of the field with the first day of changed values."""
-IS_CORRECTION = "is_correction"
-"""Name of the checkbox that allows an invoiced day there."""
 
 _PLANNED = Message(
-    "No value has changed. To move a planned change to another day, withdraw it and enter it again."
+    "No value has changed. To move a change to another day, withdraw it and enter it again."
 )
 
 
@@ -91,6 +90,12 @@ def list_steps(value: Any) -> dict[date, Any]:
     return dict(sorted(value.items())) if isinstance(value, dict) else {FIRST_DATE: value}
 
 
+def list_changes(value: Any) -> dict[date, Any]:
+    """Return the steps after a setting's first one, without those that repeat a value."""
+    pairs = pairwise(list_steps(value).items())
+    return {day: new for (_, old), (day, new) in pairs if new != old}
+
+
 def show_values(
     fields: Iterable[Field], settings: Settings, translator: Translator, entry: str = ""
 ) -> dict[str, str]:
@@ -110,37 +115,27 @@ def read_values(fields: Iterable[Field], form: Form) -> dict[str, Any]:
 
 
 class Timeline(NamedTuple):
-    """The days that decide from when a dated setting can change."""
+    """The state of the records that decides how a dated setting changes."""
 
     unbilled: date = FIRST_DATE
     """First day that is not invoiced."""
     has_energy: bool = False
     """Whether any day has readings. Until then, there is no earlier value to keep."""
 
-    @property
-    def has_invoices(self) -> bool:
-        """Whether any day is invoiced."""
-        return self.unbilled > FIRST_DATE
 
-    def read_since(self, form: Form) -> date | None:
-        """Return the first day of changed values."""
-        day = Day().read(form, SINCE)
-        if day is None:
-            form.reject(SINCE, Message("Enter the day from which the change applies."))
-        elif day < self.unbilled and not form.read_flag(IS_CORRECTION):
-            message = Message(
-                "This day is invoiced. Choose {day} or a later day, unless you correct a mistake.",
-                day=self.unbilled,
-            )
-            form.reject(SINCE, message)
-        return day
+def read_since(form: Form) -> date | None:
+    """Return the first day of changed values."""
+    day = Day().read(form, SINCE)
+    if day is None:
+        form.reject(SINCE, Message("Enter the day from which the change applies."))
+    return day
 
 
 def read_changes(
     fields: Iterable[Field], form: Form, settings: Settings, timeline: Timeline, entry: str = ""
 ) -> dict[tuple[str, ...], Any]:
     """Return the submitted values that differ from the settings, by the path of their key."""
-    changes, dated, latest_day = {}, {}, FIRST_DATE
+    changes, dated = {}, {}
     for field in fields:
         stored = field.get_value(settings, entry)
         # Forms of earlier releases have fewer fields, and must not clear the others.
@@ -150,41 +145,57 @@ def read_changes(
         value = field.control.read(form, field.name)
         if field.dating is not None:
             value = _apply_dating(field.dating, stored, value, form, timeline)
-            latest_day = max([latest_day, *list(list_steps(stored))[1:]])
-            dated[field.locate(entry)] = list_steps(stored)
+            dated[field.locate(entry)] = field.dating, stored
         if value != (None if stored == date.max else stored):
             changes[field.locate(entry)] = value
-    # The form shows planned values, so entering only an earlier day would look like a change.
-    if not changes and "" < form.values.get(SINCE, "") < latest_day.isoformat():
-        if not form.read_flag(IS_CORRECTION):
-            form.reject(SINCE, _PLANNED)
-        elif day := timeline.read_since(form):  # The right values were entered too late.
-            return {
-                key: {start: old for start, old in steps.items() if start < day}
-                | {day: steps[max(steps)]}
-                for key, steps in dated.items()
-                if day < max(steps, default=day)
-            }
+    if changes or not (dated and form.values.get(SINCE)):
+        return changes
+    return _move_change(dated, form, timeline)
+
+
+def _move_change(
+    dated: dict[tuple[str, ...], tuple[Dating, Any]], form: Form, timeline: Timeline
+) -> dict[tuple[str, ...], Any]:
+    """Return the changes of a form that has the latest values again, but an earlier first day."""
+    if (day := read_since(form)) is None:
+        return {}
+    # The form proposes a day that is not invoiced, so only an invoiced one was surely entered.
+    # Earlier releases said so with a checkbox.
+    is_meant = day < timeline.unbilled or form.read_flag("is_correction")
+    changes, later_days = {}, set()
+    for key, (dating, stored) in dated.items():
+        steps = list_steps(stored)
+        # The start of a fee or a tariff is a change too.
+        has_start = is_meant and dating in {Dating.STARTS, Dating.REQUIRED}
+        starts = [*list_changes(stored), *list(steps)[: 1 if has_start else 0]]
+        if later := {start for start in starts if start > day}:
+            earlier = {start: old for start, old in steps.items() if start < day}
+            changes[key] = earlier | {day: steps[max(steps)]}
+            later_days |= later
+    if changes and not (is_meant and len(later_days) == 1):
+        form.reject(SINCE, _PLANNED)
     return changes
 
 
 def _apply_dating(dating: Dating, stored: Any, value: Any, form: Form, timeline: Timeline) -> Any:
-    """Return a dated setting with a new value, which replaces all values from its day on."""
+    """Return a dated setting with a new value from the form's first day on."""
     steps = list_steps(stored)
     if dating is Dating.SINGLE:
-        return {timeline.read_since(form): value}
+        return {read_since(form): value}
     if steps and value == steps[max(steps)]:
         return stored
     if not steps and dating is Dating.EXTENDS_BACK:
         return value
-    if dating is not Dating.REQUIRED and not timeline.has_energy:
-        # The form asks for no day then, so it changes only the value that it has shown.
+    if dating is not Dating.REQUIRED and not (timeline.has_energy or form.values.get(SINCE)):
+        # No day has used the value that the form has shown, so it can simply be replaced.
         return steps | {max(steps): value} if isinstance(stored, dict) and steps else value
     if dating is Dating.OPTIONAL and SINCE not in form.values:
         return value
-    if (day := timeline.read_since(form)) is None:
+    if (day := read_since(form)) is None:
         return stored
     earlier = {start: old for start, old in steps.items() if start < day}
     if not earlier and dating in {Dating.EXTENDS_BACK, Dating.OPTIONAL}:
         earlier = {FIRST_DATE: steps[min(steps)]}
-    return earlier | {day: value}
+    # Correcting last year's price must not undo this year's, whereas a new plan replaces the old.
+    later = list_changes(stored) if day < timeline.unbilled else {}
+    return earlier | {day: value} | {start: new for start, new in later.items() if start > day}

@@ -165,7 +165,7 @@ def save_payments(request: WebRequest) -> Response[Any]:
     office, form = get_context(request).community.read().office, get_form(request)
     fields, timeline = list_fields(build_payment_groups(office)), read_timeline(office)
     changes = read_changes(fields, form, office.settings, timeline)
-    has_date = timeline.has_energy and known.BILLING.locate() in changes
+    has_date = form.values.get(SINCE) and known.BILLING.locate() in changes
     if new := check_changes(request, form, changes, SINCE if has_date else ""):
         return begin_saving(request, new, f"{PATH}/payments")
     return _render_payments(request, form)
@@ -209,5 +209,5 @@ def _render_payments(request: WebRequest, form: Form) -> Response[Any]:
     office = context.community.read().office
     timeline = read_timeline(office)
     groups = build_payment_groups(office)
-    rows = list_step_rows(list_fields(groups), office.settings, timeline, context.translator)
+    rows = list_step_rows(list_fields(groups), office.settings, context.translator)
     return render_tab(request, "payments", form, groups=groups, timeline=timeline, steps=rows)

@@ -74,14 +74,14 @@ def withdraw_change(request: WebRequest) -> Response[Any]:
     for table in list_tables(office).values():
         fields += table.build_fields(settings.general_profile, context.translator)
     key, day = form.values.get("key"), form.read_date("day")
-    for row in list_step_rows(fields, settings, read_timeline(office), context.translator, entry):
+    for row in list_step_rows(fields, settings, context.translator, entry):
         if day and row.is_removable and (row.field.key, row.first_day) == (key, day):
             changes = {row.field.locate(entry): remove_step(row.field, day, office, entry)}
             if new := check_changes(request, form, changes):
                 back = f"{PATH}/payments" if row.field in billing else PRICES
                 return begin_saving(request, new, back)
     problems = [problem for problem in form.problems if isinstance(problem, Problem)]
-    message = Message("This change is already invoiced, or has been withdrawn.")
+    message = Message("This change has already been withdrawn.")
     raise InputError(problems or [Problem("", message)])
 
 
@@ -95,7 +95,7 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
         form,
         groups=groups,
         timeline=timeline,
-        steps=list_step_rows(list_fields(groups), office.settings, timeline, translator),
+        steps=list_step_rows(list_fields(groups), office.settings, translator),
         tables=[
             (name, table, list_entry_rows(name, office, translator))
             for name, table in list_tables(office).items()

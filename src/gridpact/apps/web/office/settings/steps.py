@@ -1,14 +1,13 @@
-"""The history of dated settings, and the withdrawal of a change that is not invoiced yet."""
+"""The history of dated settings, and the withdrawal of a change."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date
-from itertools import pairwise
 from typing import Any, NamedTuple
 
 from gridpact.apps.web.office.settings.controls import Choice, Number
-from gridpact.apps.web.office.settings.fields import Field, Timeline, list_steps
+from gridpact.apps.web.office.settings.fields import Field, list_changes, list_steps
 from gridpact.community.office import Office
 from gridpact.community.settings import Settings
 from gridpact.core.text.translation import Message, Translator
@@ -28,7 +27,6 @@ class StepRow(NamedTuple):
 def list_step_rows(
     fields: Iterable[Field],
     settings: Settings,
-    timeline: Timeline,
     translator: Translator,
     entry: str = "",
 ) -> list[StepRow]:
@@ -38,12 +36,12 @@ def list_step_rows(
             field,
             None if day == FIRST_DATE else day,
             format_value(field, value, translator),
-            day > min(stored) and day >= timeline.unbilled,
+            day > min(stored),
         )
         for field in fields
         if isinstance(stored := field.get_value(settings, entry), dict)
-        for (_, previous), (day, value) in pairwise([(date.min, None), *list_steps(stored).items()])
-        if value != previous
+        and stored.keys() - {FIRST_DATE}
+        for day, value in ({min(stored): stored[min(stored)]} | list_changes(stored)).items()
     ]
 
 
@@ -59,8 +57,10 @@ def format_value(field: Field, value: Any, translator: Translator) -> Message | 
 def remove_step(field: Field, day: date, office: Office, entry: str = "") -> Any:
     """Return a dated setting without its change on `day`, so that the previous value continues."""
     steps = list_steps(field.get_value(office.settings, entry))
-    rest = {start: value for start, value in steps.items() if start != day}
+    # A later step that repeats the withdrawn value would bring it back.
+    kept = {min(steps), *list_changes(steps)} - {day}
+    rest = {start: value for start, value in steps.items() if start in kept}
     # Settled days are priced again only from the first date in the settings, so that date stays.
-    if any(settled >= day for settled in office.open_days()):
+    if any(settled >= day for settled in office.entries.days):
         return rest | {day: rest[max(start for start in rest if start < day)]}
-    return rest[FIRST_DATE] if rest.keys() == {FIRST_DATE} else rest
+    return rest  # A value without a date would raise the question from which day it holds.
