@@ -72,9 +72,8 @@ def _state_earlier_amounts(
 ) -> None:
     """State on each invoice the arrears or the credit that the new set-offs leave."""
     drafts = [draft for bill in bills for draft in bill.documents]
-    included = {
-        item.reference for draft in drafts for item in (draft, *(draft.brought_forward or ()))
-    }
+    included = {draft.reference for draft in drafts}
+    included |= {amount.reference for draft in drafts for amount in draft.brought_forward or ()}
     before, documents = read_set_offs(office), read_latest_documents(office)
     # A payment may have come since the bank's last statement, so the calendar does not decide.
     known_until = booked_until(office) or date.min

@@ -206,6 +206,16 @@ def test_a_month_with_only_a_negative_correction_is_invoiced(billed):
     assert "corrections -0.36" in verify(billed, number, "2026-12").out
 
 
+def test_the_corrected_days_of_a_contract_are_one_row_that_the_proof_covers(billed):
+    import_all(billed, Ben=0.5)
+    run_close(billed, "2026-12", JANUARY)
+    ((number, document),) = read_documents(billed, "2026-12").items()
+    (row,) = page_of(document, with_payment=False)["correction"]["rows"]
+    assert (len(document.lines), "0,72" in row[-1]) == (2, True)
+    text = verify(billed, number, "2026-12").out
+    assert ("corrections -0.72" in text, "not in this proof" in text) == (True, False)
+
+
 def test_a_correction_keeps_its_vat_when_the_sellers_status_has_changed(billed):
     table = TABLE.replace("standard", "small_business")
     join(billed, table.replace("private;;", "standard;ATU12345675;"))

@@ -14,6 +14,7 @@ from tests.support.document_rules import broken_rules
 from tests.support.folder_templates import copy_office
 from tests.support.tariff_settings import close_period
 from tests.unit.apps.web.member.member_client import browse
+from tests.unit.apps.web.office_client import clicking
 
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.issue import total_nano
@@ -50,6 +51,9 @@ def test_the_reason_is_on_the_corrected_documents_and_their_page_as_text(office)
     (block,) = page.find_class("correction")
     assert [amount.text for amount in block.find_class("num")] == ["\N{MINUS SIGN}€40.44", "€35.82"]
     assert REASON in block.text_content()
+    with clicking(office.folder, today=JANUARY) as client:
+        page = lxml.html.fromstring(client.get(f"/office/closing/{DECEMBER}").text)
+    assert page.text_content().count(REASON) == 1
 
 
 def test_a_period_without_a_reason_keeps_the_general_note(office):
