@@ -9,8 +9,11 @@ from unittest.mock import patch
 import msgspec
 import pytest
 from tests.support.community_folder import ADA, KEY, TABLE, join, new_office
+from tests.support.consortium import approve_by_partners
+from tests.support.trading_community import run
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, words_of
+from tests.unit.community.governance.test_fees import prepare as prepare_consortium
 
 from gridpact.community.creation import create
 from gridpact.community.folder_lock import lock_folder
@@ -19,6 +22,7 @@ from gridpact.community.ledger_days import settled_day, settled_windows
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, Settings, example
 from gridpact.community.trading.terms import KEYS, format_terms
+from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.community.views.timeline_questions import list_open_differences
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import new_key
@@ -337,3 +341,19 @@ def test_before_any_readings_a_price_keeps_its_days(tmp_path):
     with clicking(folder) as office:
         save(office, "/prices", shared="14", since="2027-01-01")
     assert Office.open(folder).settings.prices.shared == {date(1971, 1, 1): 13, JANUARY: 14}
+
+
+def test_a_consortiums_past_fee_leads_to_a_proposal_and_then_to_the_question(tmp_path):
+    folder = prepare_consortium(tmp_path, 2)
+    run("community", "close", folder, "2026-09")
+    with clicking(folder) as office:
+        saved = save(office, "/prices", fee_per_month="3", since="2026-09-01")
+        for page in (saved, office.get(CORRECTIONS)):
+            assert 'data-finding="fees_not_agreed"' in page.text
+        assert list_open_facts(folder) == []
+        office.post("/network/proposals/new", data={"kind": "fees"})
+    approve_by_partners(folder, 1)
+    with clicking(folder) as office:
+        button = "Bill the difference with the next documents"
+        submit(office, office.get(CORRECTIONS), button, answer="bill")
+    assert sum(row.net_cents for row in list_waiting_rows(Office.open(folder))) == 3 * 100
