@@ -5,10 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.answers import LEAVE, Answer, read_answers
-from gridpact.community.database.period_facts import FEES, TARIFF
+from gridpact.community.database.period_facts import FEES, MEMBER, TARIFF
 from gridpact.community.ledger_days import find_first_correctable_day
+from gridpact.community.member_types import key_of
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.periods.differences import Difference, compare_tariffs, list_differences
+from gridpact.community.periods.ended_holdings import clip_holdings
 from gridpact.community.periods.fee_rows import list_fee_differences
 from gridpact.community.tariffs.steps import convert_tariffs, replace_days
 from gridpact.energy.tables.calendar import LAST_DATE
@@ -32,10 +34,12 @@ def find_differences(facts: BillingFacts, *, are_left: bool = False) -> dict[str
     """
     answers, differences = read_answers(facts.office.folder), {}
     for period in sorted(facts.closed, key=facts.office.settings.days_of):
+        items = list_differences(facts, period, is_quick=True)
+        left = _select_left(facts, answers, period, items)
         if own := [
             item
-            for item in list_differences(facts, period, is_quick=True)
-            if is_left(answers, period, item) == are_left
+            for item in items
+            if (item.fact in left) == are_left
             and (item.fact != FEES or _changes_fees(facts, period))
         ]:
             differences[period] = own
@@ -73,6 +77,37 @@ def is_left(answers: Mapping[str, Answer], period: str, item: Difference) -> boo
     """Return whether somebody has decided that a period keeps its side of a difference."""
     answer = answers.get(f"{period}:{item.fact}")
     return answer is not None and (answer.answer, answer.value) == (LEAVE, item.values)
+
+
+def _select_left(
+    facts: BillingFacts, answers: Mapping[str, Answer], period: str, items: Sequence[Difference]
+) -> set[str]:
+    """Return the facts of a period that stay as invoiced.
+
+    If one side of a handover changes again, both sides need a new answer. Billing only one would
+    give the metering point two holders, or none.
+    """
+    left = {item.fact for item in items if is_left(answers, period, item)}
+    days = facts.office.settings.days_of(period)
+    points = {
+        item.fact: {
+            key_of(holding.point)
+            for member in (
+                facts.people[item.member].member,
+                facts.get_billed_member(item.member, period),
+            )
+            for holding in clip_holdings(member.holdings, *days)
+        }
+        for item in items
+        if item.fact.startswith(MEMBER)
+    }
+    while reopened := {
+        fact
+        for fact in left & points.keys()
+        if any(points[fact] & points[other] for other in points.keys() - left)
+    }:
+        left -= reopened
+    return left
 
 
 def _changes_fees(facts: BillingFacts, period: str) -> bool:
