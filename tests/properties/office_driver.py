@@ -101,6 +101,8 @@ class Sequence:
     """One community, its model, and a treasurer who follows the messages."""
 
     steps = 14
+    log = ()
+    """The details of the steps, which are printed after a fault."""
 
     def __init__(self, seed, home, counts):
         self.rng = rng = Random(seed)
@@ -704,6 +706,9 @@ class Sequence:
             assert balance_nano == -expected[person.member.party.email] * 10**7
         assert audit_ledger(self.folder / LEDGER).violations == []
 
+    def check_step(self):
+        """Check what must hold after every event, apart from the members' accounts."""
+
     def pass_time(self):
         self.today += timedelta(days=1)
 
@@ -739,11 +744,14 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
                 history.append(event.__name__)
                 sequence.pass_time()
                 event()
+                sequence.check_step()
                 accounts.check()
             sequence.finish()
             accounts.check()
         except Exception as error:
             error.add_note(f"seed {seed}, after: {', '.join(history)}")
+            for line in sequence.log:
+                error.add_note(line)
             raise
 
 
