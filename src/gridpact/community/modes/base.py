@@ -70,6 +70,8 @@ class Mode(ABC):
     )
     imported_state: ClassVar[str] = "settled"
     """The word for a day whose readings are all imported."""
+    has_voted_term: ClassVar[bool] = False
+    """Whether the time for corrections runs from a day's delivery, and not from its invoice."""
 
     def __init__(self, office: Office) -> None:
         self.office = office

@@ -46,6 +46,7 @@ class Trading(Mode):
         "which can affect every member's share."
     )
     imported_state = "complete"
+    has_voted_term = True
 
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
         return describe_market(self.office, people)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 
-def list_expired_periods(office: Office, today: date) -> set[str]:
+def list_expired_periods(office: Office, today: date, *, has_voted_term: bool) -> set[str]:
     """Return the invoiced periods whose time for corrections is over.
 
     That time begins when a period is invoiced. A market's terms count it from the delivery.
@@ -25,7 +25,7 @@ def list_expired_periods(office: Office, today: date) -> set[str]:
     settings, issued = office.settings, office.issued_periods()
     limit = today - timedelta(days=settings.correction_days)
     old = {period for period in issued if settings.days_of(period)[1] < limit}
-    if settings.is_trading:
+    if has_voted_term:
         return old
     closed, stored = read_closed_bills(office), read_period_facts(office.folder)
 

@@ -78,7 +78,7 @@ def list_days_to_end(office: Office, person: Person, today: date | None) -> list
     A member need not wait for the time that began with the invoice. In a market, a close has
     already ended these days.
     """
-    if today is None or office.settings.is_trading:
+    if today is None or get_mode(office).has_voted_term:
         return []
     last_day = max(_list_member_days(office, person), default=date.min)
     return [day for day in list_old_days(office, today) if day <= last_day]
@@ -164,7 +164,7 @@ def _list_member_days(office: Office, person: Person) -> list[date]:
 
 def _explain_open_day(office: Office, day: date) -> Message:
     end = day + timedelta(days=office.settings.correction_days + 1)
-    if office.settings.is_trading:
+    if get_mode(office).has_voted_term:
         return Message(
             "The energy of {day} can still be corrected. On or after {end}, close any billing "
             "period, and then erase the member.",

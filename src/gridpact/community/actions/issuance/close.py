@@ -344,14 +344,15 @@ def _has_only_unbilled_days(office: Office, period: str) -> bool:
 
 def end_days(office: Office, key: SigningKey, today: date) -> None:
     """End the days that can no longer be corrected; then archive the periods that are complete."""
-    settings, expired = office.settings, list_expired_periods(office, today)
+    settings, mode = office.settings, get_mode(office)
+    expired = list_expired_periods(office, today, has_voted_term=mode.has_voted_term)
     limit = today - timedelta(days=settings.correction_days)
-    first_day = get_mode(office).get_first_day()
+    first_day = mode.get_first_day()
     history = sorted(day for day in unsettled_days(office) if day < min(first_day, limit))
     billed = [
         day
         for day in list_old_days(office, today)
-        if settings.is_trading or settings.period(day) in expired
+        if mode.has_voted_term or settings.period(day) in expired
     ]
     office.write(plan_endings([*history, *billed]), key)
     finalize_fees(office, expired)
