@@ -132,6 +132,13 @@ class WithdrawManualRow(Action[ManualRow, None]):
     def plan(self, office: Office, today: date) -> Plan[ManualRow]:
         """Find the row."""
         for row in get_mode(office).read_facts().manual_rows:
+            if row.id == self.number and row.days:
+                # The days count as corrected, so correcting them back would refund an unbilled row.
+                text = Message(
+                    "This row is part of a correction. Correct the value again, or add a row with "
+                    "the opposite amount."
+                )
+                raise InputError([Problem(str(self.number), text)])
             if row.id == self.number:
                 return Plan(row, member=row.member, needs_key=False)
         text = Message(

@@ -38,7 +38,7 @@ class PendingCorrection(NamedTuple):
     net_cents: int
     """The amount by which the document's net total rises."""
     id: int | None
-    """The number of a manual row."""
+    """The number of a row that a person has added, and can withdraw."""
 
 
 def list_differences(office: Office, period: str) -> list[differences.Difference]:
@@ -82,7 +82,9 @@ def list_waiting_rows(office: Office, party: str = "") -> list[PendingCorrection
         PendingCorrection(
             *(series.member, facts.people[series.member].member.name, series.kind, series.issuer),
             *(row.what, adjustment.period, round_to_cents([row.amount_nano])[0]),
-            int(adjustment.key) if adjustment.kind == "manual" else None,
+            int(adjustment.key)
+            if adjustment.kind == "manual" and not adjustment.is_energy
+            else None,
         )
         for series, row in iterate_adjustments(facts, party)
         if (adjustment := row.adjustment)

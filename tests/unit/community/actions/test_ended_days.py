@@ -26,7 +26,7 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.community.actions.billing import CancelDocument
 from gridpact.community.actions.differences import AnswerDifferences
-from gridpact.community.actions.manual_rows import AddManualRow
+from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import update_of
@@ -152,6 +152,7 @@ def test_correcting_ended_days_back_cancels_the_correction(books):
         edit_settings(books.office, shared=f"{{2026-01-01 = {price}}}")
         assert list_amounts(books) == [("Ada", cents)]
         bill(books)
+    raise_code(books.apply, WithdrawManualRow(1))
     assert sum(row.net_cents for row in list_waiting_rows(books.office)) == 0
 
 

@@ -276,6 +276,13 @@ def test_a_wrong_answer_changes_nothing(books, words):
     assert list_ids(books) == ["first-day:prices.shared"]
 
 
+@pytest.mark.parametrize("reason", ["x" * 201, "Two\x00", "\N{EGYPTIAN HIEROGLYPH A001}"])
+def test_a_reason_that_no_document_can_show_is_rejected(books, reason):
+    edit_settings(books.office, shared="{2026-01-01 = 15}")
+    raise_code(books.apply, AnswerDifferences(is_billed=True, reason=reason))
+    assert list_ids(books) == ["correction"]
+
+
 def test_the_terminal_leads_from_the_status_to_the_reason_on_the_invoice(books):
     def run(command, *words):
         result = CliRunner().invoke(
