@@ -85,7 +85,7 @@ INVOICES = [
             ["186 kWh | 15.00 ct/kWh | €27.90", "20% VAT on €27.90 €5.58"]),
     Invoice("May", "2026-m1-0003", CYD, "0.00", "", ["124 kWh | €0.00"]),
     Invoice("June", "2026-m1-0004", ADA, "40.80", ROSA_IBAN,
-            ["360 kWh | 10.00 ct/kWh | €36.00", f"{MINUS}4 kWh | {MINUS}€0.40",
+            ["360 kWh | 10.00 ct/kWh | €36.00", f"{MINUS}20 kWh | {MINUS}€2.00",
              "20% VAT on €34.00 €6.80"]),
     Invoice("June", "2026-m1-0005", BEN, "16.20", ORGANISER_IBAN,
             ["90 kWh | 15.00 ct/kWh | €13.50", "20% VAT on €13.50 €2.70"]),

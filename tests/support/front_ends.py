@@ -15,8 +15,10 @@ from gridpact.apps.web.accounts import Role
 SHOWN_AS_STEPS = {
     "no_mail_address": 'data-step="print"',
     "rehearsal": 'data-step="files" data-state=""',
+    "correction": '<details id="members"',
+    "invoiced_differently": 'action="/office/corrections/answer"',
 }
-"""The findings that the monthly run's page shows as a step of its list, with that step's markup."""
+"""The findings that a page shows as a step of the monthly run or in a table, with its markup."""
 
 
 class Program:

@@ -49,12 +49,14 @@ from gridpact.community.actions.allowances import ChangeAllowances
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.bookings import book as book_statements
 from gridpact.community.actions.contracts import SignContractStep
+from gridpact.community.actions.differences import AnswerDifferences
 from gridpact.community.actions.eda import SendEdaRequest
 from gridpact.community.actions.elections import CastVote
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.office_copy import ReleaseFiles, ReplaceCopy
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
+from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Action
 from gridpact.community.agents import read_instructions
 from gridpact.community.banking import Batch, BatchItem
@@ -220,7 +222,7 @@ def bill_month(user, correction):
 
 
 def correct_the_past(user):
-    """Correct the month's fees, add and withdraw a manual row, and lock the year before."""
+    """Correct the month's fees twice, add and withdraw a manual row, and lock the year before."""
     old, path = read_settings_text(user.folder), "/office/corrections"
     text = edit_settings(old.text, {("prices", "fee_per_month"): 2})
     (user.folder / SETTINGS).write_text(text, "utf-8")
@@ -230,6 +232,18 @@ def correct_the_past(user):
         lambda pages: pages.submit(
             f"{path}/periods/{PERIOD}?fact=fees", f"{path}/periods/{PERIOD}"
         ),
+    )
+    text = edit_settings(text, {("prices", "fee_per_month"): 3})
+    (user.folder / SETTINGS).write_text(text, "utf-8")
+    user.do(
+        SetFirstDay("prices.fee_per_month", date(2026, 11, 1)),
+        ["answer", "first-day:prices.fee_per_month", "2026-11-01", "--json"],
+        lambda pages: pages.submit(path, f"{path}/first-day", **{"day-0": "2026-11-01"}),
+    )
+    user.do(
+        AnswerDifferences(is_billed=True, reason="Decided"),
+        ["answer", "correction", "bill", "--reason", "Decided", "--json"],
+        lambda pages: pages.submit(path, f"{path}/answer", answer="bill", reason="Decided"),
     )
     ada = find_ada(user.folder).id
     user.do(
