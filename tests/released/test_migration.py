@@ -7,6 +7,7 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from datetime import date
 
 import pytest
 from tests.released.accounts import (
@@ -19,8 +20,12 @@ from tests.released.accounts import (
 )
 from tests.released.recordings import copy_private, name_recording
 
+from gridpact.community.actions.accepted_timeline import record_timeline
 from gridpact.community.creation import create
+from gridpact.community.database.timeline import read_timeline
+from gridpact.community.office import Office
 from gridpact.community.settings import example
+from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.markets.sharing.rules import SharingKey
 
 RECORDED = read_recorded()
@@ -57,6 +62,14 @@ def test_reading_gives_the_recorded_accounts_and_changes_no_file(folder, expecte
     before = hash_files(folder)
     assert read_accounts(folder, expected["now"]) == expected
     assert hash_files(folder) == before
+
+
+@each_office
+def test_a_migrated_folder_asks_nothing_about_its_past(folder):
+    assert list_timeline_questions(Office.open(folder)) == []
+    record_timeline(Office.open(folder), date(2027, 1, 1))
+    assert read_timeline(folder)
+    assert list_timeline_questions(Office.open(folder)) == []
 
 
 @each_office

@@ -6,6 +6,8 @@ from typing import Any
 
 import msgspec
 
+from gridpact.community.database.answers import read_answers
+from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.database.supplier_prices import read_supplier_prices
@@ -69,6 +71,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         "manual_rows": [
             row._asdict() for row in read_manual_rows(folder) if row.member == person.id
         ],
+        "answers": [a._asdict() for a in read_answers(folder).values() if a.member == person.id],
+        "ended_holdings": read_ended_holdings(folder).get(person.id),
         "supplier_prices": prices and prices._asdict(),
         "meter_names": read_meter_names(folder).get(person.id),
         "pseudonyms": office.pseudonyms.secret

@@ -31,6 +31,9 @@ from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import update_of
 from gridpact.community.actions.timeline import SetFirstDay
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.members import erase_member
+from gridpact.community.database.timeline import read_timeline
 from gridpact.community.invoicing.labels import summarize
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.ledger_days import list_ended_days
@@ -41,6 +44,7 @@ from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.correction_plan import plan_correction
 from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.community.views.document_texts import translate_document
+from gridpact.community.views.member_export import export_member
 from gridpact.community.views.timeline_questions import (
     list_open_differences,
     list_timeline_questions,
@@ -217,6 +221,19 @@ def test_the_question_asks_for_the_amount_of_a_member_who_left_without_a_success
     line = ["community", "answer", str(books.folder), "correction", "bill", "--amount"]
     assert CliRunner().invoke(app, [*line, "2026-11:m1=-0,96"]).exit_code == 0
     assert books.close(DECEMBER) == {("Ada", "invoice"): -96}
+
+
+def test_the_export_has_a_members_ended_days_and_the_erasure_removes_them(books):
+    end_days(books, 2)
+    enter_table(books, add_column(write_table(), "Preis ct/kWh", 15, ""))
+    books.apply(AnswerDifferences(is_billed=False))
+    assert {"answers", "ended_holdings"} <= export_member(
+        books.office, read_people(books.folder)[0]
+    ).keys()
+    with write_database(books.folder) as db:
+        erase_member(db, "m1")
+        assert ADA.lower() not in "".join(db.iterdump()).lower()
+    assert "vat:m2" in read_timeline(books.folder)
 
 
 def test_a_change_that_is_taken_back_asks_nothing(books):
