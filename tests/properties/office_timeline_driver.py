@@ -278,6 +278,8 @@ class TimelineSequence:
     def answer_first_day(self, key=None):
         key = key or self.rng.choice(list(self.undated))
         self.apply(SetFirstDay(key, self.undated.pop(key)))
+        if self.cancelled in (0, 1):  # The dates are an edit, which the replacement may adopt.
+            self.invoiced.set_billed((self.cancelled, FACT_OF[key]), None)
         self.counts["first days"] += 1
 
     def answer_differences(self, is_billed=None):

@@ -50,13 +50,17 @@ def list_differences(office: Office, period: str) -> list[differences.Difference
     return differences.list_differences(facts, period)
 
 
+def _list_series(facts: BillingFacts) -> list[Series]:
+    """Return the series without an erased party. A new holder has corrections, but no document."""
+    own = [Series(member, kind) for member in facts.people for kind in ("invoice", "self_billed")]
+    return list(filter(facts.has_parties, dict.fromkeys([*own, *facts.lines])))
+
+
 def iterate_adjustments(facts: BillingFacts, party: str = "") -> Iterator[tuple[Series, Row]]:
     """Yield the waiting rows of all members, or those in which one is the buyer or the seller."""
     rows = OfficeRows(facts)
-    own = [Series(member, kind) for member in facts.people for kind in ("invoice", "self_billed")]
-    for series in dict.fromkeys([*own, *facts.lines]):
-        parties = {series.member, series.issuer} - {""}
-        if parties <= facts.people.keys() and party in ("", *parties):
+    for series in _list_series(facts):
+        if party in ("", series.member, series.issuer):
             yield from ((series, row) for row in rows.list_adjustments(series))
 
 
@@ -68,7 +72,7 @@ def iterate_waiting_energy(
         return
     with facts.office.ledger() as store:
         index = BillLines(store, facts.office, facts.closed)
-        for series, period in product(filter(facts.has_parties, facts.lines), periods):
+        for series, period in product(_list_series(facts), periods):
             sign = -1 if series.kind == "invoice" else 1  # On the ledger, + is a credit.
             for line in index.list_corrections(series.member, period, series.issuer):
                 if KINDS.get(line.kind) == series.kind:

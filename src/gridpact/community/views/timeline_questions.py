@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.findings import Finding, Level
+from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.timeline import get_timeline, list_dates
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
@@ -30,6 +31,8 @@ if TYPE_CHECKING:
 
 CORRECTION, FIRST_DAY = "correction", "first-day:"
 """The id of the question about differences, and the prefix of those about first days."""
+_MEMBER_DAYS_MAX = 20_000
+"""The members times the days of a correction whose amounts take a few seconds."""
 Steps = list[tuple[date, float | str | None]]
 """Values of the settings with their first days; None stands for no fee or no tariff."""
 
@@ -145,7 +148,7 @@ def _ask_about_differences(office: Office) -> Iterator[Question]:
     try:
         if not (differences := list_open_differences(office)):
             return
-        totals = list(describe_totals(office, plan_correction(office, differences, date.max)))
+        totals = _list_totals(office, differences)
     except InputError as error:  # For example, the tax profile has no rate for a new status.
         text = Message(
             "The invoiced periods cannot be compared with the settings: {reason}", reason=str(error)
@@ -161,6 +164,19 @@ def _ask_about_differences(office: Office) -> Iterator[Question]:
     question = Message("Do you want to bill the difference?")
     message.in_browser(join_messages(" ", _summarize(office, differences), *totals, question))
     yield Question(CORRECTION, Finding("invoiced_differently", Level.WARNING, message))
+
+
+def _list_totals(office: Office, differences: Mapping[str, Sequence[Difference]]) -> list[Message]:
+    """Return the totals, unless calculating them would hold up every status and overview."""
+    spans = map(office.settings.days_of, differences)
+    days = sum((last_day - first_day).days + 1 for first_day, last_day in spans)
+    if days * len(read_people(office.folder)) > _MEMBER_DAYS_MAX:
+        return [
+            verbatim("Add `--dry-run` to the answer `bill` to see the amounts.").in_browser(
+                verbatim("")
+            )
+        ]
+    return list(describe_totals(office, plan_correction(office, differences, date.max)))
 
 
 def _summarize(office: Office, differences: Mapping[str, Sequence[Difference]]) -> Message:

@@ -211,6 +211,13 @@ def test_a_handover_on_an_ended_day_moves_its_amount_and_later_corrections(books
     assert books.close(DECEMBER) == {("Ada", "invoice"): -112, ("Ben", "invoice"): 80}
 
 
+def test_the_amounts_include_the_vat_of_a_new_holder_who_has_no_document_yet(books):
+    join(books.office, LATE_HANDOVER)
+    edit_settings(books.office, vat='{2026-01-01 = "standard"}')
+    amounts = books.plan(AnswerDifferences(is_billed=True)).preview.amounts
+    assert [(item.name, item.cents) for item in amounts] == [("Ada", 19), ("Ben", 19)]
+
+
 def test_the_question_asks_for_the_amount_of_a_member_who_left_without_a_successor(books):
     end_days(books, 2)
     join(books.office, write_table(f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026"))

@@ -204,6 +204,13 @@ def test_one_question_covers_all_periods_and_facts_with_their_amounts(books):
     ]
 
 
+@pytest.mark.parametrize(("limit", "has_amount"), [(3 * 61, True), (3 * 61 - 1, False)])
+def test_a_large_correction_is_asked_without_its_amount(books, monkeypatch, limit, has_amount):
+    monkeypatch.setattr("gridpact.community.views.timeline_questions._MEMBER_DAYS_MAX", limit)
+    [question] = list_timeline_questions(edit_settings(books.office, shared="{2026-01-01 = 17}"))
+    assert ("amount" in question.finding.values) == has_amount
+
+
 def test_a_left_period_is_asked_again_only_for_other_values(books):
     edit_settings(books.office, shared="{2026-01-01 = 15}")
     books.apply(LEAVE)
