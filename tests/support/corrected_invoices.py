@@ -6,6 +6,7 @@ Ada takes 8 kWh a day from 29 October to 2 December, at a price that leaves frac
 from __future__ import annotations
 
 from datetime import date
+from itertools import product
 from pathlib import Path
 from unittest.mock import patch
 
@@ -25,6 +26,7 @@ from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.correction_reasons import save_reason
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.energy.tables.calendar import days_between
 
@@ -51,8 +53,9 @@ def apply(office: Office, action) -> None:
 
 
 def give_reason(office: Office, periods, reason: str) -> None:
+    members = [person.id for person in read_people(office.folder)]
     with write_database(office.folder) as db:
-        save_reason(db, periods, reason)
+        save_reason(db, product(members, periods), reason)
 
 
 def correct_price(office: Office) -> Office:

@@ -168,7 +168,7 @@ def apply_correction(session: Session, plan: CorrectionPlan, reason: str = "") -
             save_tariffs(db, plan.tariffs)
         for row in plan.rows:
             insert_manual_row(db, row)
-        save_reason(db, plan.facts, reason)
+        save_reason(db, sorted({(item.member, item.period) for item in plan.amounts}), reason)
         insert_answers(db, build_answers(plan.differences, BILL, session.author, session.today))
     # A day is settled by the terms that have taken effect in an earlier block.
     for tasks in filter(None, (plan.enrolment, plan.settlement)):

@@ -40,7 +40,7 @@ from gridpact.community.views.erasure import describe_erasures
 from gridpact.community.views.member_questions import ask_about_column, ask_about_terms
 from gridpact.community.views.office_copy import list_unerased_folders
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
-from gridpact.community.views.timeline_questions import list_first_day_questions
+from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 
@@ -109,9 +109,9 @@ class ImportMembers(Action[Update, None]):
         mode = get_mode(session.office)
         level = session.office.settings.get_warning_level("supplier_duties")
         duties = list_findings("supplier_duties", level, mode.warn_about_duties())
-        undated = (item.finding for item in list_first_day_questions(session.office))
+        asked = (item.finding for item in list_timeline_questions(session.office))
         lasting = apply_answers(session.office, [*duties, *mode.check_prices()])
-        return ActionOutcome(None, summary, [*undated, *lasting])
+        return ActionOutcome(None, summary, [*asked, *lasting])
 
 
 @dataclass(frozen=True)

@@ -102,7 +102,7 @@ class SetFirstDay(Action[DatedValue, None]):
         else:
             self._save_status(office, preview.people)
         findings = [question.finding for question in list_timeline_questions(office)]
-        summary = Message("The new value of {key} holds from {day}.", key=self.key, day=self.day)
+        summary = Message("The new value holds from {day}.", day=self.day)
         return ActionOutcome(None, summary, [*(check_fees(office) if is_fee else ()), *findings])
 
     def _plan_prices(self, office: Office, digest: str) -> Plan[DatedValue]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import groupby
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.cache import cache_query
@@ -11,25 +13,28 @@ if TYPE_CHECKING:
     from sqlite3 import Connection
 
 
-def save_reason(db: Connection, periods: Iterable[str], reason: str) -> None:
-    """Store why some invoiced periods are corrected on the next documents. It may be empty."""
+def save_reason(db: Connection, places: Iterable[tuple[str, str]], reason: str) -> None:
+    """Store why the next documents correct some pairs of member and period. It may be empty."""
     if reason:
         db.executemany(
             "INSERT INTO correction_reasons"
-            " VALUES (NULL, ?, ?, (SELECT coalesce(max(id), 0) FROM bills))",
-            ((period, reason) for period in periods),
+            " VALUES (NULL, ?, ?, ?, (SELECT coalesce(max(id), 0) FROM bills))",
+            ((member, period, reason) for member, period in places),
         )
 
 
 @cache_query
-def read_pending_reasons(db: Connection) -> list[tuple[str, str]]:
-    """Return each corrected period with its reason, if no period has been closed since.
+def read_pending_reasons(db: Connection) -> dict[str, tuple[tuple[str, str], ...]]:
+    """Return by member each corrected period with its reason, if no period has been closed since.
 
     Closing a period bills the corrections, and its documents then hold their reasons.
     """
     rows = db.execute(
-        "SELECT period, reason FROM correction_reasons WHERE NOT EXISTS"
+        "SELECT member_id, period, reason FROM correction_reasons WHERE NOT EXISTS"
         " (SELECT 1 FROM bills GROUP BY bills.period HAVING min(bills.id) > last_bill_id)"
-        " ORDER BY id"
+        " ORDER BY member_id, id"
     )
-    return [(period, reason) for period, reason in rows]
+    return {
+        member: tuple((period, reason) for _, period, reason in own)
+        for member, own in groupby(rows, itemgetter(0))
+    }

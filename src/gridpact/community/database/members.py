@@ -129,6 +129,7 @@ def erase_member(db: Connection, member_id: str) -> None:
     db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM vat_steps WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM answers WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM correction_reasons WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM ended_holdings WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM timeline WHERE key || ':' LIKE '%:' || ? || ':%'", (member_id,))
     db.execute(

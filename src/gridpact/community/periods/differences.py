@@ -151,7 +151,9 @@ def _compare_members(facts: BillingFacts, period: str) -> Iterator[Difference]:
         first_day, last_day = office.settings.days_of(period)
         days = [day for day in list_ended_days(office) if first_day <= day <= last_day]
         for member, changes in compare_holdings(records, facts.people.values(), days).items():
-            subject = Message("Metering points of {name}", name=facts.people[member].member.name)
+            subject = Message(
+                "Metering points and prices of {name}", name=facts.people[member].member.name
+            )
             yield _describe_changes(f"{MEMBER}{member}", subject, changes)
 
 

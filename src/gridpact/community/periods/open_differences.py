@@ -113,13 +113,14 @@ def _select_left(
 def _changes_fees(facts: BillingFacts, period: str) -> bool:
     """Return whether the present fees would change a member's, which a moved date may not."""
     days, schedules = facts.list_days(period), (facts.get(period), facts.get_present(period))
-    for member_id in facts.people:
-        member = facts.get_billed_member(member_id, period)
+    for member_id, person in facts.people.items():
         billed = list(facts.select_fees(member_id, period))
-        old, new = (
-            sum(row.amount_nano for row in list_fee_differences(member, s.fees, days, billed))
-            for s in schedules
-        )
-        if old != new:
-            return True
+        # A fee may matter only for a new holder whose handover is part of the same question.
+        for member in (facts.get_billed_member(member_id, period), person.member):
+            old, new = (
+                sum(row.amount_nano for row in list_fee_differences(member, s.fees, days, billed))
+                for s in schedules
+            )
+            if old != new:
+                return True
     return False

@@ -5,11 +5,12 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.database.period_facts import MEMBER
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.timeline import get_timeline, list_dates
+from gridpact.community.membership.timeline import OWN_PRICES, get_timeline, list_dates
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.periods.open_differences import find_differences
@@ -31,6 +32,13 @@ if TYPE_CHECKING:
 
 CORRECTION, FIRST_DAY = "correction", "first-day:"
 """The id of the question about differences, and the prefix of those about first days."""
+ENDED_DAYS_ONLY = Message(
+    "For a change of a member, this question covers only the days that have ended. Later days were "
+    "corrected when you entered the change, whatever you answer."
+)
+OWN_PRICE_NOTE = Message(
+    "If you name an invoiced day, the next documents correct the member's price from that day."
+)
 _MEMBER_DAYS_MAX = 20_000
 """The members times the days of a correction whose amounts take a few seconds."""
 Steps = list[tuple[date, float | str | None]]
@@ -92,8 +100,9 @@ def list_first_day_questions(office: Office) -> list[Question]:
             accepted=_write_steps(change.accepted),
             present=_write_steps(change.present),
         )
+        note = [OWN_PRICE_NOTE] if change.key == OWN_PRICES else []
         command = command_line("answer", office.folder, name, change.first_day or "YYYY-MM-DD")
-        message = join_messages(" ", text, f"Answer with `{command}`.").in_browser(
+        message = join_messages(" ", text, *note, f"Answer with `{command}`.").in_browser(
             Message(
                 "{subject}: From which day does the new value hold?", subject=change.entry.subject
             )
@@ -121,21 +130,25 @@ def describe_totals(office: Office, plan: CorrectionPlan) -> Iterator[Message]:
     for kind in ("invoice", "self_billed"):
         amounts = [item for item in plan.amounts if item.kind == kind]
         cents, count = sum(item.cents for item in amounts), len({item.member for item in amounts})
-        amount = Money(cents * NANO_PER_CENT, office.settings.currency)
-        if amounts and kind == "invoice":
-            yield Message(
-                "The invoices of {count} member differ by {amount}.",
-                "The invoices of {count} members differ by {amount} in total.",
-                count=count,
-                amount=amount,
-            )
-        elif amounts:
-            yield Message(
-                "The credit notes of {count} member differ by {amount}.",
-                "The credit notes of {count} members differ by {amount} in total.",
-                count=count,
-                amount=amount,
-            )
+        amount = Money(abs(cents) * NANO_PER_CENT, office.settings.currency)
+        if amounts:
+            members = Message("{count} member", "{count} members", count=count)
+            yield {
+                ("invoice", True): Message(
+                    "Invoices of {members}: {amount} too low.", members=members, amount=amount
+                ),
+                ("invoice", False): Message(
+                    "Invoices of {members}: {amount} too high.", members=members, amount=amount
+                ),
+                ("self_billed", True): Message(
+                    "Credit notes of {members}: {amount} too low.", members=members, amount=amount
+                ),
+                ("self_billed", False): Message(
+                    "Credit notes of {members}: {amount} too high.", members=members, amount=amount
+                ),
+            }[kind, cents > 0]
+    if any(plan.select(MEMBER)):
+        yield ENDED_DAYS_ONLY
     if count := len(plan.missing):
         yield Message(
             "You have to calculate {count} amount for days that have ended.",

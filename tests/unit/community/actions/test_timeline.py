@@ -290,6 +290,15 @@ def test_a_reason_that_no_document_can_show_is_rejected(books, reason):
     assert list_ids(books) == ["correction"]
 
 
+def test_a_reason_reaches_only_the_members_whose_amounts_it_changes(books):
+    edit_settings(books.office, shared="{2026-01-01 = 15}")
+    books.apply(AnswerDifferences(is_billed=True, reason="Price"))
+    edit_settings(books.office, social="{2026-01-01 = 9}")
+    books.apply(BILL)
+    close_december(books)
+    assert [item.correction_reasons or () for item in books.new] == [("Price",), (), ()]
+
+
 def test_the_terminal_leads_from_the_status_to_the_reason_on_the_invoice(books):
     def run(command, *words):
         result = CliRunner().invoke(

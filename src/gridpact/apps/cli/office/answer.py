@@ -49,7 +49,7 @@ def answer(
     runner.report(plan.findings)
     if dry_run:
         runner.check_strict(plan)
-        typer.echo(f"{question} can be answered with {reply}\n{DRY_RUN}")
+        typer.echo(DRY_RUN)
     else:
         outcome = runner.apply(action, plan)
         runner.report(outcome.findings)

@@ -177,7 +177,9 @@ def complete_drafts(office: Office, bills: Sequence[ClosedBill]) -> None:
     add_accounts(office, bills)
     design = read_design(office.folder)
     for bill in bills:
-        explained = [explain_corrections(office, document) for document in bill.documents]
+        explained = [
+            explain_corrections(office, bill.member, document) for document in bill.documents
+        ]
         noted = [add_tax_notes(document, office.settings) for document in explained]
         bill.documents[:] = [apply_design(document, design) for document in noted]
 

@@ -20,14 +20,15 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 
-def explain_corrections(office: Office, draft: Document) -> Document:
-    """Return a draft that shows its corrections as sums, with their reasons."""
+def explain_corrections(office: Office, member: str, draft: Document) -> Document:
+    """Return a member's draft that shows its corrections as sums, with their reasons."""
     corrected = _group_corrections(office, draft)
     if not corrected:
         return replace(draft, layout=2) if draft.has_several_rates else draft
     translator = Translator(draft.language, draft.community.country)
     general = {translator.render(note) for note in (get_mode(office).correction_note, CORRECTED)}
-    pending = [item for item in read_pending_reasons(office.folder) if item[0] in corrected]
+    given = read_pending_reasons(office.folder).get(member, ())
+    pending = [item for item in given if item[0] in corrected]
     if draft.replaces:
         # The corrections that a replacement repeats keep their reasons, and get no later one.
         documents = (item.document for item in issued_documents(office))

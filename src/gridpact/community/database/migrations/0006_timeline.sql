@@ -20,6 +20,7 @@ CREATE TABLE vat_steps (
 -- The reasons that members read beside the corrections on their next documents.
 CREATE TABLE correction_reasons (
     id INTEGER PRIMARY KEY,
+    member_id TEXT NOT NULL,        -- a member whose amount the correction changes
     period TEXT NOT NULL,           -- the corrected period
     reason TEXT NOT NULL,
     last_bill_id INTEGER NOT NULL   -- the latest bill when the reason was given

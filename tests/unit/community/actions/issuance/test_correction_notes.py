@@ -69,7 +69,7 @@ def test_a_period_without_a_reason_keeps_the_general_note(office):
 def test_a_replacement_repeats_its_reason_and_a_later_invoice_does_not(office):
     office = corrected.correct_price(office)
     invoice = close_period(office, DECEMBER)[0]
-    assert read_pending_reasons(office.folder) == []
+    assert read_pending_reasons(office.folder) == {}
     take(office, day_file(office.folder.parent, date(2026, 11, 5), sun=0.5))
     corrected.give_reason(office, PERIODS[1:], "The meter was broken.")
     cancel(office, invoice.number, unlock(office.folder / KEY), JANUARY)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.invoicing.labels import name_kind
@@ -36,6 +37,8 @@ class DocumentRow(NamedTuple):
     corrected_days: DayRange | None
     """The days of other periods that the document corrects."""
     corrected_wh: int
+    corrected_cents: int
+    """The amount that the member pays for the corrections, with VAT."""
 
     @property
     def kind(self) -> Message:
@@ -71,7 +74,6 @@ def list_corrections(document: Document) -> list[Line]:
         line
         for line in document.lines
         if (line.adjustment or not line.is_fee)
-        and line.type != "vat-correction"  # Its net amounts cancel out.
         and line.first_day
         and not document.first_day <= line.first_day <= document.last_day
     ]
@@ -97,8 +99,12 @@ def build_rows(documents: Sequence[Document]) -> list[DocumentRow]:
         )
         days = [day for line in corrections for day in (line.first_day, line.last_day) if day]
         corrected = DayRange(min(days), max(days)) if days else None
+        own = tuple(line for line in document.lines if line not in corrections)
+        cents = document.total_cents - replace(document, lines=own).total_cents if days else 0
         rows.append(
-            DocumentRow(index, document, amounts, corrected, sign * _sum_energy(corrections))
+            DocumentRow(
+                index, document, amounts, corrected, sign * _sum_energy(corrections), sign * cents
+            )
         )
     return rows
 

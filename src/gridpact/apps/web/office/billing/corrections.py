@@ -26,7 +26,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.open_differences import find_differences
 from gridpact.community.views.correction_plan import plan_correction
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
-from gridpact.community.views.timeline_questions import list_open_differences
+from gridpact.community.views.timeline_questions import ENDED_DAYS_ONLY, list_open_differences
 from gridpact.community.views.value_changes import list_value_changes
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
@@ -219,6 +219,7 @@ def _preview_answer(request: WebRequest, office: Office) -> dict[str, Any]:
         "summary": summarize_correction(office, plan, context.translator),
         "findings": check_plan(office, plan),
         "seen": hash_differences(plan),
+        "ended_days_only": ENDED_DAYS_ONLY,
         "amount_prefix": _AMOUNT,
     }
 

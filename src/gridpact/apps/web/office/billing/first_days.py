@@ -9,9 +9,10 @@ from gridpact.apps.web.office.members.labels import VAT_STATUSES
 from gridpact.apps.web.office.settings.community_fields import OWN_VAT_STATUSES
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.database.period_facts import FEES, MEMBER, VAT
+from gridpact.community.membership.timeline import OWN_PRICES
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.tariffs.prices import get_fee_micro, micro_per_kwh
-from gridpact.community.views.timeline_questions import list_undated_changes
+from gridpact.community.views.timeline_questions import OWN_PRICE_NOTE, list_undated_changes
 from gridpact.community.views.value_changes import describe_fee, describe_price
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -33,6 +34,7 @@ class FirstDayRow(NamedTuple):
     present: Message
     proposal: date
     digest: str
+    note: Message | None
 
 
 def list_first_day_rows(office: Office) -> list[FirstDayRow]:
@@ -46,6 +48,7 @@ def list_first_day_rows(office: Office) -> list[FirstDayRow]:
             _describe_steps(change.entry.fact, change.present, currency),
             change.first_day or max(unbilled, change.entry.since or FIRST_DATE),
             compute_digest(change.entry.value),
+            OWN_PRICE_NOTE if change.key == OWN_PRICES else None,
         )
         for change in list_undated_changes(office)
     ]
