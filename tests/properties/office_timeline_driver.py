@@ -287,8 +287,11 @@ class TimelineSequence:
         invoiced, office = self.invoiced, self.office
         places = invoiced.list_differences(self.timeline)
         is_known = None not in invoiced.billed.values()
-        if is_known:
-            self.check_announced(BILL.plan(office, self.today).preview.amounts)
+        plan = BILL.plan(office, self.today)
+        if "replacement_waits" in {finding.code for finding in plan.findings}:
+            assert self.cancelled is not None
+        elif is_known and self.cancelled is None:  # Else a correction may wait for a replacement.
+            self.check_announced(plan.preview.amounts)
         if is_billed is None:  # The model cannot leave values that it does not know.
             is_billed = not is_known or self.rng.random() < 0.35
         self.apply(BILL if is_billed else AnswerDifferences(is_billed=False))

@@ -60,11 +60,10 @@ def add_step(steps, first_day, value):
 
 def select_values(timeline, period, fact):
     """Return a fact's values by key and day, for the period with an index."""
-    return {
-        (key, day): get_value(timeline[key], day)
-        for key in FACTS[fact]
-        for day in PERIOD_DAYS[period]
-    }
+    # An answer covers a fee or a VAT status on all days of a period, also without members.
+    later = [DAYS[-1] + timedelta(days=1)] if period and fact.startswith(("fees", "vat")) else []
+    days = [*PERIOD_DAYS[period], *later]
+    return {(key, day): get_value(timeline[key], day) for key in FACTS[fact] for day in days}
 
 
 def sum_due(period, facts):

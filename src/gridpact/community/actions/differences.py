@@ -148,6 +148,13 @@ def check_plan(office: Office, plan: CorrectionPlan) -> list[Finding]:
         *list_findings("rows_entered", Level.CONFIRM, _describe_entered_rows(office, plan)),
     ]
     facts = get_mode(office).read_facts()
+    if periods := sorted({period for _, period in facts.unreplaced} & plan.facts.keys()):
+        text = Message(
+            "The amounts leave out fees and VAT on the cancelled documents of {periods}. Their "
+            "replacements get the corrected values.",
+            periods=", ".join(periods),
+        )
+        findings.append(Finding("replacement_waits", Level.NOTE, text))
     for period in filter(plan.facts.__contains__, plan.differences):
         names = (item.fact for item in plan.differences[period])
         used = {PRICES if name.startswith((TARIFF, MEMBER)) else name for name in names}
