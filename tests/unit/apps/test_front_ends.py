@@ -609,6 +609,11 @@ def list_channels(omitted):
     return [channel for channel in ("python", "command", "web") if channel != sized(omitted, None)]
 
 
+def list_findings(row, folder):
+    """Return a request's findings without the folder, which the commands in their texts name."""
+    return [(item.code, item.level, str(item).replace(str(folder), "")) for item in row.findings]
+
+
 def compare_results(results):
     for name, expected in results[0].items():
         assert [result[name] for result in results[1:]] == [expected] * (len(results) - 1), name
@@ -701,7 +706,7 @@ def test_all_front_ends_give_equal_findings_and_records(
         stored = {(step, finding.code) for step, row in enumerate(rows) for finding in row.findings}
         assert {"correction", "member_renamed"} <= {code for _, code in stored}
         assert stored <= user.shown  # The page after a step also shows the next one's findings.
-        history = [(row.member, row.summary, list(row.findings)) for row in rows]
+        history = [(row.member, row.summary, list_findings(row, folder)) for row in rows]
         results.append(read_state(folder, mail_server) | {"history": history})
     compare_results(results)
     # Every action has run, so a new kind of journal entry that the export lacks is found here.
@@ -727,7 +732,7 @@ def test_all_front_ends_give_an_equal_monthly_run(mode, original, tmp_path, mail
         stored = {(step, finding.code) for step, row in enumerate(own) for finding in row.findings}
         assert (0, "mail_deferred") in stored
         assert stored <= user.shown
-        history = [(row.action, row.state, row.summary, list(row.findings)) for row in rows]
+        history = [(row.action, row.state, row.summary, list_findings(row, folder)) for row in rows]
         results.append(read_state(folder, mail_server) | {"history": history})
     assert results[0]["mails"]
     compare_results(results)

@@ -15,6 +15,8 @@ from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.governance.test_fees import prepare as prepare_consortium
 
+from gridpact import Community
+from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.creation import create
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
@@ -259,6 +261,7 @@ def test_a_tariff_is_entered_like_the_common_price(own, office):
         f"{ADA};Verbrauch;", f"{ADA};Verbrauch;Firma e.U."
     )
     join(Office.open(own), table)
+    Community(own).apply(SetFirstDay("members.price", NOVEMBER))
     entries = Office.open(own).entries
     page = save(office, "/prices/tariffs?name=Firma e.U.", NAME="15", since="2026-12-01")
     assert "settled again" in page.text
