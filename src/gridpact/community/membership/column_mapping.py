@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 FILE = "member-columns.json"
 FEE = "fee"
-"""What a column with fee groups looks like. It is no field, because fees apply to all members."""
+"""The pattern of a column with fee groups. It is no field, since fees apply to all members."""
 _LEAVING = re.compile(
     r"austritt|ausgetreten|ausgeschieden|auszug|kündig|abmeld|abgemeldet|beendet|(?<!sp)ende\b"
     r"|\bbis\b|\b(end|exit|left|until|last day)\b|leav|terminat|cancel"

@@ -1,4 +1,4 @@
-"""What a member reads after a direct debit has come back.
+"""The explanation that a member reads after a direct debit is returned.
 
 An amount is either collected again or asked for by transfer, but never both.
 """
