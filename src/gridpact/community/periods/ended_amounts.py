@@ -90,7 +90,14 @@ def compare_terms(
     amounts = EndedAmounts(Counter(), set())
     common = {day: prices for day in before.prices if (prices := get_settled_prices(office, day))}
     for member, parcel, energy_wh in _read_parcels(office, settled, common) if common else ():
-        day, sources = parcel.day, _find_sources(settled[member], parcel, common[parcel.day])
+        day, held = parcel.day, select_held(settled[member], parcel.day)
+        if not (sources := _find_sources(held, parcel, common[day])):
+            # An earlier release has changed the member without correcting this day.
+            if _has_other_price(parcel, before, after) or any(
+                before.list_holders(h.point, day) != after.list_holders(h.point, day) for h in held
+            ):
+                amounts.unknown.add((Series(member, parcel.kind), day))
+            continue
         old, new = (
             [terms.list_holders(h.point, day) for h in sources] for terms in (before, after)
         )
@@ -135,20 +142,19 @@ def _read_parcels(
 
 
 def _find_sources(holdings: Sequence[Holding], parcel: Parcel, common: DayPrices) -> list[Holding]:
-    """Return the metering points from which a parcel's energy can come."""
+    """Return those of a day's metering points from which a parcel's energy can come."""
     points = [
         holding
-        for holding in select_held(holdings, parcel.day)
+        for holding in holdings
         if (holding.takes if parcel.kind == "invoice" else holding.gives)
     ]
     is_common = parcel.price_micro == _list_prices(common, parcel.kind).get(parcel.window)
-    fitting = [
+    return [
         holding
         for holding in points
         if (holding.price_micro_per_kwh is None and is_common)
         or (holding.price_micro_per_kwh == parcel.price_micro and not parcel.window)
     ]
-    return fitting or points
 
 
 def _has_other_price(parcel: Parcel, before: EndedTerms, after: EndedTerms) -> bool:

@@ -67,11 +67,14 @@ class MissingAmount(NamedTuple):
     name: str
     kind: Kind
     days: tuple[date, date]
+    is_later_part: bool = False
+    """Whether earlier days of the period have another VAT, and so an amount of their own."""
 
     @property
     def key(self) -> str:
         """The name under which its net amount is entered."""
-        return f"{self.period}:{self.member}" + ("" if self.kind == "invoice" else ":credit-note")
+        start = self.days[0] if self.is_later_part else self.period
+        return f"{start}:{self.member}" + ("" if self.kind == "invoice" else ":credit-note")
 
     def describe(self) -> Message:
         """Ask for the amount."""
@@ -221,20 +224,18 @@ def _plan_rows(
         groups[settings.period(day), series].append(day)
     for (period, series), days in groups.items():
         member, kind, _ = series
-        parts: list[tuple[Sequence[date], int]] = []
-        if any((series, day) in ended.unknown for day in days):
-            name = facts.people[member].member.name
-            plan.missing.append(MissingAmount(period, member, name, kind, (days[0], days[-1])))
-            parts.append((days, entered.get(plan.missing[-1].key, 0)))
-        else:
-            for _, group in groupby(days, partial(facts.get_vat, series)):
-                run = list(group)
-                parts.append((run, _round(sum(ended.net_nano[series, day] for day in run))))
-        plan.rows += (
-            ManualRow(0, member, kind, text, cents, period, has_vat=True, days=(run[0], run[-1]))
-            for run, cents in parts
-            if cents
-        )
+        for _, group in groupby(days, partial(facts.get_vat, series)):
+            run = list(group)
+            span, cents = (run[0], run[-1]), _round(sum(ended.net_nano[series, d] for d in run))
+            if any((series, day) in ended.unknown for day in run):
+                name = facts.people[member].member.name
+                missing = MissingAmount(period, member, name, kind, span, run[0] > days[0])
+                plan.missing.append(missing)
+                cents = entered.get(missing.key, 0)
+            if cents:
+                plan.rows.append(
+                    ManualRow(0, member, kind, text, cents, period, has_vat=True, days=span)
+                )
 
 
 def _sum_amounts(

@@ -82,6 +82,11 @@ def replace_invoice(books):
     return books.new[0]
 
 
+def add_column(table, name, *cells):
+    rows = zip(table.splitlines(), (name, *cells), strict=True)
+    return "".join(f"{row};{cell}\n" for row, cell in rows)
+
+
 def list_amounts(books):
     """Return the net amounts of the open question for ended days; None is one that it asks for."""
     office = books.office
@@ -230,6 +235,32 @@ def test_the_question_asks_for_the_amount_of_a_member_who_left_without_a_success
     assert books.close(DECEMBER) == {("Ada", "invoice"): -96}
 
 
+def test_an_entered_amount_is_asked_for_each_vat_rate(books):
+    end_days(books, 2)
+    vat = '{2026-01-01 = "small_business", 2026-11-30 = "standard"}'
+    edit_settings(books.office, time_table(delivered=8), vat=vat)
+    amounts = {"2026-11:m1": -10, "2026-11-30:m1": -20, "2026-11:m2:credit-note": 0}
+    bill(books, **amounts)
+    assert books.close(DECEMBER) == {("Ada", "invoice"): -10 + round(0.2 * 96 - 1.2 * 20)}
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        write_table(f"Ada;{ADA};Verbrauch;29.11.2026;29.11.2026"),
+        add_column(write_table(), "Preis ct/kWh", 15, ""),
+    ],
+    ids=["left", "own price"],
+)
+def test_energy_that_fits_no_metering_point_is_asked_for_and_not_skipped(books, table):
+    end_days(books, 2)
+    enter_table(books, table)
+    with write_database(books.folder) as db:  # Earlier releases kept no record of such a change.
+        db.execute("DELETE FROM ended_holdings")
+    edit_settings(books.office, shared=CORRECTED)
+    assert list_amounts(books) == [("Ada", None)]
+
+
 def test_the_export_has_a_members_ended_days_and_the_erasure_removes_them(books):
     end_days(books, 2)
     enter_table(books, add_column(write_table(), "Preis ct/kWh", 15, ""))
@@ -262,11 +293,6 @@ def test_both_sides_learn_that_a_late_notice_stays_billed(books, count):
     with browse(books.folder, today=date(2027, 2, 3)) as client:
         for name in ("/me", "/me/details"):
             assert ("billed up to 30 November 2026" in words_of(client.get(name))) == bool(count)
-
-
-def add_column(table, name, *cells):
-    rows = zip(table.splitlines(), (name, *cells), strict=True)
-    return "".join(f"{row};{cell}\n" for row, cell in rows)
 
 
 def enter_table(books, table):
