@@ -12,7 +12,7 @@ LAYERS = (
     "invoicing",
     "banking bill_items member_types question_types",
     "tariffs settings_errors settings_template",
-    "settings",
+    "settings targets",
     # records
     "ledger_state",
     "ledger_cache database",

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Generic
 from gridpact.community import clock, question_types
 from gridpact.community.actions import execution
 from gridpact.community.actions.anchoring import anchor_if_due
+from gridpact.community.actions.backups.copier import finish_copy, secure_export
 from gridpact.community.actions.bookings import Question, list_unmatched
 from gridpact.community.actions.office_key import check_key
 from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
@@ -118,7 +119,10 @@ class Community:
             outcome = execution.apply_plan(action, current, session, request)
             execution.require_released(action, self.folder, outcome.findings)
         anchor_if_due(self.folder)
-        return Receipt(str(outcome.summary), [*current.findings, *outcome.findings], outcome.result)
+        findings = [*current.findings, *outcome.findings]
+        if not action.waits_for_copy:
+            findings += (item for item in finish_copy(self.folder) if item not in findings)
+        return Receipt(str(outcome.summary), findings, outcome.result)
 
     def list_members(self) -> list[Person]:
         """Return the members that have not been erased."""
@@ -159,7 +163,9 @@ class Community:
             InputError: the table of accounts is invalid or lacks something that a booking needs.
         """
         office = Office.open(self.folder, cache=self._cache)
-        return export_bookings(office, read_records(office), program, str(period))
+        file = export_bookings(office, read_records(office), program, str(period))
+        secure_export(self.folder)
+        return file
 
     def read_account_table(self, program: str) -> str:
         """Return the table of accounts for `datev` or `bmd`, as `SaveAccountTable` takes it."""

@@ -225,7 +225,7 @@ class SendDocuments(Action[list[Letter], list[tuple[Letter, MailFailure | None]]
     only: Collection[str] | None = None
     """The numbers of the documents that may be sent, if not all may."""
     needs_copy: bool = False
-    """Whether documents that no partner holds stop the action, because nobody could be asked."""
+    """Whether documents that are not copied stop the action, because nobody could be asked."""
     name = "send"
     hands_out_files = True
 

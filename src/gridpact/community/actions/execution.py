@@ -8,12 +8,14 @@ from dataclasses import dataclass, field, replace
 from secrets import token_hex
 from typing import TYPE_CHECKING
 
+from gridpact.community import clock
 from gridpact.community.actions.accepted_timeline import record_timeline
 from gridpact.community.actions.backups.copier import (
     detect_older_records,
     rename_free_files,
     secure_records,
 )
+from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.database.requests import (
     Channel,
     LoggedRequest,
@@ -49,6 +51,7 @@ if TYPE_CHECKING:
         Session,
     )
     from gridpact.community.findings import Finding
+    from gridpact.community.office import Office
 
 _PARTLY_DONE = Message(
     "Earlier steps of this request are stored. Repeating it completes the rest, and does nothing "
@@ -86,6 +89,23 @@ def get_system_user() -> str:
         return "unknown"
 
 
+def log_event(office: Office, name: str, title: Message, summary: Message) -> None:
+    """Add a line to the history for a change that does not run as an action, such as a restore."""
+    request = Request("command", get_system_user())
+    row = LoggedRequest(
+        number=0,
+        id=request.hashed_id,
+        fingerprint=request.fingerprint,
+        time=clock.now(office),
+        channel=request.channel,
+        author=request.author,
+        action=name,
+        title=title,
+        member="",
+    )
+    finish_request(office.folder, insert_request(office.folder, row), summary, [])
+
+
 def find_outcome(folder: Path, request: Request) -> LoggedRequest | None:
     """Return the stored outcome of a repeated request; None if it is new or has failed before.
 
@@ -120,6 +140,8 @@ def make_plan(action: Action[Preview, Result], session: Session, seen: str = "")
     """
     detect_older_records(session.office.folder)
     require_current_office(session.office.folder)
+    if action.hands_out_files:  # The target may be back since the files were held back.
+        update_target(session.office.folder)
     if action.finishes_first and session.office.has_pending:
         session.office.finish(session.key)
     plan = action.plan(session.office, session.today)
@@ -149,8 +171,7 @@ def require_released(
     held = [finding for finding in findings if finding.code == UNCONFIRMED]
     if held and action.hands_out_files and is_copy_required(folder):
         text = Message(
-            "The files stay in the folder until a partner confirms them, or a person runs "
-            "`{command}`.",
+            "The files stay in the folder until they are copied, or a person runs `{command}`.",
             command=command_line("copy", folder, "--release"),
         )
         raise build_stop(UNCONFIRMED, [Problem("", held[0].message), Problem("", text)])

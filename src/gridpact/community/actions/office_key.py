@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import base64
 import re
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, cast
 
 from nacl.utils import random
 
-from gridpact.community.actions.backups.copier import RECOVERY, secure_records
+from gridpact.community.actions.backups.copier import secure_records
+from gridpact.community.actions.backups.records import RECOVERY
 from gridpact.community.actions.running_key import hand_over
 from gridpact.community.mail_password import reseal_mail_password
 from gridpact.community.membership.directory import read_people, sealed_anew, write_people
@@ -28,8 +31,6 @@ from gridpact.node.signer.keyfile import change_passphrase, new_key, public_key,
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -68,6 +69,13 @@ def decrypt_with_recovery_code(folder: Path, code: str) -> SigningKey:
     """Decrypt the office's key with its recovery code, ignoring case, separators and 0/O or 1/I."""
     letters = re.sub(r"[\W_]", "", code.upper()).replace("0", "O").replace("1", "I")
     return unlock(folder / RECOVERY, letters.encode())
+
+
+def open_recovery_file(content: bytes, code: str) -> SigningKey:
+    """Decrypt the office's key that the head of a copy carries; raise InputError if that fails."""
+    with TemporaryDirectory() as temporary:
+        write_atomically(Path(temporary) / RECOVERY, content, OWNER_ONLY)
+        return decrypt_with_recovery_code(Path(temporary), code)
 
 
 def replace_key(office: Office, old: SigningKey, passphrase: bytes) -> str:

@@ -174,6 +174,7 @@ class SendReminders(DirectAction[list[tuple[Reminder, MailFailure | None]]]):
     ids: Collection[int] | None = None
     """The reminders to send; by default all that are unsent and still accurate."""
     name = "send-reminders"
+    hands_out_files = True
     needs_key = False
     title = Message("Send reminders")
 

@@ -82,9 +82,9 @@ class Action(ABC, Generic[Preview, Result]):
     finishes_first: ClassVar[bool] = False
     """Whether the plan depends on transactions that an interrupted command may have left."""
     hands_out_files: ClassVar[bool] = False
-    """Whether it sends files or returns them for sending, which needs the partners' copy."""
+    """Whether it sends files or returns them for sending, which needs their copy."""
     waits_for_copy: ClassVar[bool] = False
-    """Whether it ends only once a partner holds a copy of the result, if there are partners."""
+    """Whether it ends only once the partners or the target, if any, hold a copy of the result."""
     outdated: ClassVar[Message] = Message(
         "The records have changed since the preview, or this step is done already. "
         "Look at the preview again."
@@ -104,7 +104,7 @@ class Action(ABC, Generic[Preview, Result]):
         """Make the changes of a plan that was made under the same lock."""
 
     def check_released_files(self, office: Office, result: Result) -> list[Finding]:
-        """Return the findings that depend on which files the partners' copy has released."""
+        """Return the findings that depend on which files the copy has released."""
         return []
 
 

@@ -81,6 +81,12 @@ def check_against_ledger(
     return not (bills.unrecorded or bills.reversed)
 
 
+def is_ledger_outdated(folder: Path, store: LedgerStore) -> bool:
+    """Return whether the ledger lacks the last block that the office has written."""
+    is_validator = len(store.genesis.validators) > 1  # Its node catches up by itself.
+    return not is_validator and any(_check_position(folder, store, is_shared=False))
+
+
 def _check_position(folder: Path, store: LedgerStore, *, is_shared: bool) -> Iterator[Message]:
     with read_database(folder) as db:
         height, record_hash = db.execute("SELECT ledger_height, record_hash FROM office").fetchone()

@@ -1,4 +1,4 @@
-"""The name of a SEPA file that must not go to the bank yet, because no partner has a copy of it.
+"""The name of a SEPA file that must not go to the bank yet, because it is not copied yet.
 
 The records and all messages use a file's final name. Only the disk has the suffix.
 """

@@ -83,8 +83,8 @@ def check_files(office: Office) -> dict[str, list[Finding]]:
 def list_earlier_files(office: Office, written: Container[Path]) -> list[Finding]:
     """Name the released files without a booked payment, apart from those just `written`.
 
-    Only an office with partners gets this list. Its files may have been held back when they were
-    written, and any later action releases them, so their names may never have been shown.
+    Only an office with partners or a target gets this list. Its files may have been held back when
+    they were written, and any later action releases them, so their names may never have been shown.
     """
     if read_status(office.folder) is None:
         return []

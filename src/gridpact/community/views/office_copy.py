@@ -1,7 +1,11 @@
-"""The partners' copy as the office sees it: its state, and the files that it does not cover yet."""
+"""The copy of the office's records: its state, and the files that it does not cover yet.
+
+Files wait for the partners if there are any, and otherwise for the community's target.
+"""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -11,14 +15,26 @@ from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.governance.policy_texts import describe_former_deputy
 from gridpact.community.office import LEDGER, Office, command_line
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
-from gridpact.community.payments.held_files import list_bank_files, locate_file
+from gridpact.community.payments.held_files import HELD, list_bank_files, locate_file
 from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.restore import MARK
+from gridpact.community.targets.local_state import (
+    open_local_store,
+    read_choice,
+    read_failure,
+    read_target_status,
+)
 from gridpact.core.errors import GridpactError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.office_copy.heads import Head
-from gridpact.node.office_copy.status import CopyStatus, keeps_copies, read_copy_status
+from gridpact.node.office_copy.status import (
+    CopyStatus,
+    keeps_copies,
+    read_copy_status,
+    read_revision,
+)
 from gridpact.node.office_copy.store import FOLDER, HEAD, CopyStore
 from gridpact.operations.view import read_ledger
 
@@ -28,6 +44,9 @@ RELEASED = "released.json"
 """File of the store with the files that a person has let go without a copy."""
 RETIRED = "retired-records-"
 """Prefix of the folders with the records that a takeover has replaced."""
+_OUTGOING = re.compile(
+    rf"({DOCUMENTS}/[^/]+|reminders)/[^/]+\.pdf|{PAYMENTS}/[^/]+\.xml({re.escape(HELD)})?"
+)
 
 
 def open_store(folder: Path) -> CopyStore:
@@ -36,8 +55,24 @@ def open_store(folder: Path) -> CopyStore:
         return CopyStore(folder, genesis_hash(view.genesis))
 
 
+def open_awaited_store(folder: Path, status: CopyStatus) -> CopyStore:
+    """Return the local store of the copy that has this status."""
+    choice = read_choice(folder) if status.target else None
+    return open_store(folder) if choice is None else open_local_store(folder, choice)
+
+
 def read_status(folder: Path) -> CopyStatus | None:
-    """Return the state of the copy, or None if there are no partners to hold one."""
+    """Return the state of the copy for which files wait, or None if there is no second place."""
+    return read_partner_status(folder) or read_target_status(folder)
+
+
+def list_statuses(folder: Path) -> list[CopyStatus]:
+    """Return the states of the partners' copy and the target's, as far as they exist."""
+    return list(filter(None, (read_partner_status(folder), read_target_status(folder))))
+
+
+def read_partner_status(folder: Path) -> CopyStatus | None:
+    """Return the state of the partners' copy, or None if there are no partners to hold one."""
     if not runs_by_itself(folder / LEDGER):
         return None
     with read_ledger(folder / LEDGER) as view:
@@ -60,6 +95,11 @@ def list_outgoing(folder: Path) -> list[Path]:
     return letters + list_bank_files(folder / PAYMENTS)
 
 
+def is_outgoing(name: str) -> bool:
+    """Return whether a relative path is that of an invoice, a reminder or a SEPA file."""
+    return bool(_OUTGOING.fullmatch(name))
+
+
 def identify_file(folder: Path, path: Path) -> str:
     """Return a text that differs for a later file of the same name."""
     try:
@@ -70,14 +110,14 @@ def identify_file(folder: Path, path: Path) -> str:
 
 
 def list_held_back(folder: Path, paths: Iterable[Path] | None = None) -> list[Path]:
-    """Return the invoices and SEPA files that no partner holds and no person has released.
+    """Return the invoices and SEPA files that are not copied and that no person has released.
 
     Args:
         paths: the files to examine; by default all but the withdrawn SEPA files.
     """
     if (status := read_status(folder)) is None:
         return []
-    store = open_store(folder)
+    store = open_awaited_store(folder, status)
     sealing, released = store.read_sealing(), store.read_state(RELEASED, set[str]) or set()
     serials = {} if sealing is None or status.state == "diverged" else sealing.first_serials
     held = sorted(
@@ -104,17 +144,73 @@ def check_copied(folder: Path, paths: Iterable[Path] | None = None) -> list[Find
     """Ask for a person's confirmation if files are held back; see `list_held_back`."""
     if not (count := len(list_held_back(folder, paths))):
         return []
+    remedy = Message("`{command}` shows the reason.", command=command_line("copy", folder))
     text = Message(
-        "No partner has confirmed a copy of {count} invoice, reminder or SEPA file yet. It would "
-        "be lost with this computer, so hold it back. {remedy}",
-        "No partner has confirmed a copy of {count} invoices, reminders or SEPA files yet. They "
-        "would be lost with this computer, so hold them back. {remedy}",
+        "The copy lacks {count} invoice, reminder or SEPA file. It would be lost with this "
+        "computer, so it is held back. {remedy}",
+        "The copy lacks {count} invoices, reminders or SEPA files. They would be lost with this "
+        "computer, so they are held back. {remedy}",
         count=count,
-        remedy=Message(
-            "`{command}` shows the reason.", command=command_line("copy", folder)
-        ).in_browser(Message("The office sees the reason under Settings, Backups.")),
+        remedy=remedy.in_browser(Message("The office sees the reason under Settings, Backups.")),
     )
     return [Finding(UNCONFIRMED, Level.CONFIRM, text)]
+
+
+def check_target(folder: Path) -> list[Finding]:
+    """Warn if the community has a target that lacks its latest changes."""
+    status = read_target_status(folder)
+    if status is None or status.state == "current":
+        return []
+    return [Finding("copy_behind", Level.WARNING, describe_state(folder, status))]
+
+
+def check_damage(folder: Path) -> list[Finding]:
+    """Ask what is to become of the files that have failed the copier's check."""
+    names = sorted({name for status in list_statuses(folder) for name in status.damaged})
+    if not names:
+        return []
+    remedy = Message(
+        "To get the earlier versions back, run `{repair}`. If you have changed or deleted issued "
+        "files on purpose, run `{replace}`.",
+        repair=command_line("copy", folder, "--repair"),
+        replace=command_line("copy", folder, "--replace"),
+    ).in_browser(Message("Decide under Settings, Backups whether to get them back."))
+    text = Message(
+        "These files are damaged, changed or missing, so the copy keeps their earlier versions: "
+        "{files}. {remedy}",
+        files=", ".join(names[:5]) + (", …" if names[5:] else ""),
+        remedy=remedy,
+    )
+    return [Finding("files_damaged", Level.WARNING, text)]
+
+
+def identify_records(folder: Path) -> str:
+    """Return the entry of `RELEASED` that lets exports of the present records go."""
+    return f"revision {read_revision(folder).strip()}"
+
+
+def holds_back_exports(folder: Path) -> bool:
+    """Return whether the target lacks the present records, and no person has released them."""
+    if (status := read_status(folder)) is None or not status.target:
+        return False
+    store = open_awaited_store(folder, status)
+    note = store.read_sealing()
+    if note and note.heads[0] == status.confirmed and note.revision == read_revision(folder):
+        return False
+    return identify_records(folder) not in (store.read_state(RELEASED, set[str]) or ())
+
+
+def require_copied_records(folder: Path) -> None:
+    """Raise InputError while `holds_back_exports`."""
+    if holds_back_exports(folder):
+        remedy = Message(
+            "`{command}` shows the reason, and --release lets the export go.",
+            command=command_line("copy", folder),
+        ).in_browser(Message("The office sees the reason under Settings, Backups."))
+        text = Message(
+            "The copy lacks the latest records, so the export is held back. {remedy}", remedy=remedy
+        )
+        raise build_stop(UNCONFIRMED, [Problem("", text)])
 
 
 def is_copy_required(folder: Path) -> bool:
@@ -143,6 +239,8 @@ def require_latest_records(folder: Path) -> None:
 
 def describe_state(folder: Path, status: CopyStatus) -> Message:
     """Return the state of the copy in a sentence, with the remedy if it is not current."""
+    if status.target:
+        return _describe_target(folder, status)
     if status.state == "replaced":
         return Message(
             "The ledger has another key for the office, so this folder changes and sends nothing "
@@ -178,6 +276,37 @@ def describe_state(folder: Path, status: CopyStatus) -> Message:
     )
 
 
+def _describe_target(folder: Path, status: CopyStatus) -> Message:
+    if status.state == "current":
+        return Message("The copy at {target} is current.", target=status.target)
+    if (folder / MARK).exists():
+        return Message(
+            "Nothing is copied to {target} until the restore is confirmed.", target=status.target
+        )
+    if status.state == "diverged":
+        remedy = Message(
+            "Restore it into a new folder with `gridpact community restore`, or discard it with "
+            "`{command}`.",
+            command=command_line("copy", folder, "--replace"),
+        ).in_browser(Message("Restore it into a new folder, or replace it."))
+        return Message(
+            "The copy at {target} has other records than this folder, probably newer ones. The "
+            "community may have been restored elsewhere. {remedy}",
+            target=status.target,
+            remedy=remedy,
+        )
+    failure = read_failure(folder)
+    return Message(
+        "The copy at {target} lacks the latest changes. {reason}",
+        target=status.target,
+        reason=failure.reason
+        if failure
+        else Message("`{command}` copies them.", command=command_line("copy", folder)).in_browser(
+            Message("They are copied within a minute.")
+        ),
+    )
+
+
 def describe_deputy(status: CopyStatus) -> Message:
     """Return who can open the copy."""
     if not status.deputy:
@@ -190,19 +319,21 @@ def describe_deputy(status: CopyStatus) -> Message:
 
 
 def describe_copy(folder: Path) -> list[str]:
-    """Return the lines that commands print about the copy; none without partners."""
-    if (status := read_status(folder)) is None:
-        return []
-    lines = [f"{'' if status.state == 'current' else '! '}{describe_state(folder, status)}"]
-    if status.state == "removed":  # All else that the folder knows is outdated.
-        return lines
-    if status.head is not None:
-        lines.append(f"Copy {status.head.head.serial} is from {format_time(status.head.head)}.")
-    has_stand_in = status.is_open_to_deputy and not status.has_deputy_taken_over
-    if status.head is not None or not status.deputy:  # Only a copy shows who can read it.
-        lines.append(f"{'' if has_stand_in else '! '}{describe_deputy(status)}")
-    if status.is_office and not status.is_retired:
+    """Return the lines that commands print about the copies; none without a second place."""
+    lines, statuses = [], list_statuses(folder)
+    for status in statuses:
+        lines.append(f"{'' if status.state == 'current' else '! '}{describe_state(folder, status)}")
+        if status.state == "removed":  # All else that the folder knows is outdated.
+            return lines
+        if status.head is not None:
+            lines.append(f"Copy {status.head.head.serial} is from {format_time(status.head.head)}.")
+        has_stand_in = status.is_open_to_deputy and not status.has_deputy_taken_over
+        # Only a copy shows who can read it.
+        if not status.target and (status.head is not None or not status.deputy):
+            lines.append(f"{'' if has_stand_in else '! '}{describe_deputy(status)}")
+    if statuses and statuses[0].is_office and not statuses[0].is_retired:
         held = list_held_back(folder)
+        lines += [f"! {finding}" for finding in check_damage(folder)]
         lines += [f"! held back: {path}" for path in held[:10]]
         lines += [f"! held back: {len(held) - 10} more"] if held[10:] else []
     return lines

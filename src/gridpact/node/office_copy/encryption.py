@@ -7,9 +7,12 @@ nothing else with it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from typing import IO
+from functools import partial
+from pathlib import Path
+from typing import IO, Protocol
 
 from nacl import bindings as sodium
 from nacl.exceptions import CryptoError
@@ -19,13 +22,33 @@ from nacl.signing import VerifyKey
 from gridpact.core.codec import CodecError, Hash, Wire, decode, encode, sha256
 from gridpact.core.errors import StoreError
 from gridpact.node.office_copy.heads import Head
-from gridpact.node.office_copy.store import CHUNK_BYTES, CopyStore, Part
+from gridpact.node.office_copy.store import CHUNK_BYTES, Part
 from gridpact.node.signer.keyfile import SigningKey
 
 PAGE_PIECES, PAGE_PIECES_MAX = 64, 512
 """Average and maximum number of pieces in a page of the index."""
 _HEADER_BYTES = sodium.crypto_secretstream_xchacha20poly1305_HEADERBYTES
 _FINAL = sodium.crypto_secretstream_xchacha20poly1305_TAG_FINAL
+_READERS, _READ_AHEAD = 4, 64
+
+
+class DamagedCopyError(StoreError):
+    """A part of a copy is missing or damaged, or the key is no reader's."""
+
+
+class PartStore(Protocol):
+    """A place that holds parts, such as a `CopyStore`."""
+
+    folder: Path
+
+    def list_stored(self) -> set[str]:
+        """Return the ids of all parts in hexadecimal."""
+
+    def read_part(self, part_id: bytes) -> bytes | None:
+        """Return an encoded part, or None if it is missing or damaged."""
+
+    def write_part(self, data: bytes, *, is_index: bool = False) -> bytes:
+        """Store an encoded part, and return its id."""
 
 
 class Reference(Wire, frozen=True):
@@ -43,7 +66,10 @@ class Piece(Wire, frozen=True):
     name: str
     """Path of the file, relative to the folder."""
     stamp: str
-    """The file's size and times when it was read."""
+    """The file's size and times when it was read.
+
+    Only its first piece has them, so that a small change of a large file renews few pages.
+    """
     is_office_only: int
     """1 if the content is in a sealed box for the office's key, which the deputy cannot open."""
     part: Reference
@@ -65,28 +91,63 @@ def seal_box(data: bytes, public_key: bytes) -> bytes:
 class CopyWriter:
     """Writes the parts of a new copy, and reuses those of the last one."""
 
-    def __init__(self, store: CopyStore, key: SigningKey, last: Head | None) -> None:
-        """Read the last copy's index. After a change of the office's key, nothing is reused."""
+    def __init__(
+        self,
+        store: PartStore,
+        key: SigningKey,
+        last: Head | None,
+        reader: SigningKey | None = None,
+    ) -> None:
+        """Read the last copy's index.
+
+        Args:
+            reader: a key that opens the last copy. Without one, nothing of a copy that another
+                key has made is reused.
+        """
         self._store, self._key = store, key
         self._pages: dict[bytes, Reference] = {}
+        self._earlier: dict[str, list[Piece]] = {}
         self._files: dict[str, list[Piece]] = {}
         self._stored = store.list_stored()
-        if last is not None and last.office_key == key.public:
+        if last is not None and (reader is not None or last.office_key == key.public):
             try:
-                pages = _read_pages(store, last, key)
+                pages = _read_pages(store, last, reader or key)
                 pieces = list(_read_pieces(store, pages))
-            except StoreError:
+            except DamagedCopyError:
                 return  # The records themselves are the source, so a damaged copy is made anew.
-            self._pages = {page.digest: page for page in pages}
+            self._pages = {page.digest: page for page in pages if page.id.hex() in self._stored}
             for piece in pieces:
-                self._files.setdefault(piece.name, []).append(piece)
+                self._earlier.setdefault(piece.name, []).append(piece)
+            self._files = dict(self._earlier)
 
     def has_file(self, name: str, stamp: str) -> bool:
         """Return whether a file is stored completely with this stamp."""
-        pieces = self._files.get(name, ())
-        return bool(pieces) and all(
-            piece.stamp == stamp and piece.part.id.hex() in self._stored for piece in pieces
-        )
+        pieces = self._files.get(name, [])
+        return self._is_complete(pieces) and pieces[0].stamp == stamp
+
+    def list_earlier(self) -> list[str]:
+        """Return the names of the last copy's files."""
+        return list(self._earlier)
+
+    def has_content(self, name: str) -> bool:
+        """Return whether the last copy has a file of this name that is not empty."""
+        return any(piece.part.digest != sha256(b"") for piece in self._earlier.get(name, ()))
+
+    def has_changed(self, name: str, file: IO[bytes]) -> bool:
+        """Return whether the last copy has a file of this name with other content."""
+        if name not in self._earlier:
+            return False
+        digests = [sha256(chunk) for chunk in iter(partial(file.read, CHUNK_BYTES), b"")]
+        file.seek(0)
+        return (digests or [sha256(b"")]) != [piece.part.digest for piece in self._earlier[name]]
+
+    def keep_earlier(self, name: str) -> bool:
+        """Take a file from the last copy; return False if that lacks it or a part of it."""
+        self._files[name] = self._earlier.get(name, [])
+        return self._is_complete(self._files[name])
+
+    def _is_complete(self, pieces: Sequence[Piece]) -> bool:
+        return bool(pieces) and all(piece.part.id.hex() in self._stored for piece in pieces)
 
     def add_file(self, name: str, stamp: str, file: IO[bytes], *, is_office_only: bool) -> None:
         """Store the pieces of a file that have changed."""
@@ -98,7 +159,7 @@ class CopyWriter:
             if part is None or part.id.hex() not in self._stored:
                 content = seal_box(chunk, self._key.public) if is_office_only else chunk
                 part = self._write(content, [], digest)
-            pieces.append(Piece(name, stamp, int(is_office_only), part))
+            pieces.append(Piece(name, "" if pieces else stamp, int(is_office_only), part))
         self._files[name] = pieces
 
     def write_index(self, names: Iterable[str]) -> Reference:
@@ -116,24 +177,35 @@ class CopyWriter:
         state = sodium.crypto_secretstream_xchacha20poly1305_state()
         header = sodium.crypto_secretstream_xchacha20poly1305_init_push(state, key)
         message = sodium.crypto_secretstream_xchacha20poly1305_push(state, content, None, _FINAL)
-        part_id = self._store.write_part(encode(Part(children, header + message)))
+        part_id = self._store.write_part(
+            encode(Part(children, header + message)), is_index=bool(children)
+        )
         self._stored.add(part_id.hex())
         return Reference(part_id, key, digest)
 
 
-def read_copy(store: CopyStore, head: Head, key: SigningKey) -> Iterator[tuple[str, bytes]]:
-    """Yield the name and each piece of the files that a reader's key opens, in order.
+def read_copy(
+    store: PartStore, head: Head, key: SigningKey, is_wanted: Callable[[str], bool] = bool
+) -> Iterator[tuple[str, bytes]]:
+    """Yield the name and each piece of the wanted files that a reader's key opens, in order.
 
     Raises:
-        StoreError: the key is no reader's, or a part is missing or damaged.
+        DamagedCopyError: the key is no reader's, or a part is missing or damaged.
     """
-    for piece in _read_pieces(store, _read_pages(store, head, key)):
-        if not piece.is_office_only:
-            yield piece.name, _decrypt(store, piece.part.id, piece.part.key)
-        elif key.public == head.office_key:
-            with _report_damage(store):
-                content = key.open(_decrypt(store, piece.part.id, piece.part.key))
-            yield piece.name, content
+    pieces = [
+        piece
+        for piece in _read_pieces(store, _read_pages(store, head, key))
+        if is_wanted(piece.name) and (not piece.is_office_only or key.public == head.office_key)
+    ]
+
+    def read_piece(piece: Piece) -> tuple[str, bytes]:
+        content = _decrypt(store, piece.part.id, piece.part.key)
+        with _report_damage(store):
+            return piece.name, key.open(content) if piece.is_office_only else content
+
+    with ThreadPoolExecutor(_READERS) as pool:  # A server answers several requests at once.
+        for first in range(0, len(pieces), _READ_AHEAD):
+            yield from pool.map(read_piece, pieces[first : first + _READ_AHEAD])
 
 
 def _split_pages(files: Iterable[Sequence[Piece]]) -> Iterator[list[Piece]]:
@@ -150,20 +222,20 @@ def _split_pages(files: Iterable[Sequence[Piece]]) -> Iterator[list[Piece]]:
         yield page
 
 
-def _read_pages(store: CopyStore, head: Head, key: SigningKey) -> list[Reference]:
+def _read_pages(store: PartStore, head: Head, key: SigningKey) -> list[Reference]:
     with _report_damage(store):
         root_key = key.open(dict(head.readers).get(key.public, b""))
         return decode(_Root, _decrypt(store, head.root, root_key)).pages
 
 
-def _read_pieces(store: CopyStore, pages: Iterable[Reference]) -> Iterator[Piece]:
+def _read_pieces(store: PartStore, pages: Iterable[Reference]) -> Iterator[Piece]:
     for page in pages:
         with _report_damage(store):
             pieces = decode(_Page, _decrypt(store, page.id, page.key)).pieces
         yield from pieces
 
 
-def _decrypt(store: CopyStore, part_id: bytes, key: bytes) -> bytes:
+def _decrypt(store: PartStore, part_id: bytes, key: bytes) -> bytes:
     with _report_damage(store):
         stream = decode(Part, store.read_part(part_id) or b"").stream
         state = sodium.crypto_secretstream_xchacha20poly1305_state()
@@ -172,11 +244,11 @@ def _decrypt(store: CopyStore, part_id: bytes, key: bytes) -> bytes:
 
 
 @contextmanager
-def _report_damage(store: CopyStore) -> Iterator[None]:
+def _report_damage(store: PartStore) -> Iterator[None]:
     try:
         yield
     except (CodecError, CryptoError) as error:
-        raise StoreError(
+        raise DamagedCopyError(
             f"{store.folder}: a part of the copy is missing or damaged; the running node fetches "
             "it from the other validators, so try again in a minute"
         ) from error

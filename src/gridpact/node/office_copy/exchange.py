@@ -154,6 +154,8 @@ class CopyExchange:
 
     async def _update(self) -> None:
         await self._load_head()
+        if self._fetching is None and self._store.list_expired():
+            await asyncio.to_thread(self._expire)
         now, held = self._observe(), self._held
         if now.office is None:
             return
@@ -204,8 +206,13 @@ class CopyExchange:
                 return None
             if self._stamp == ():  # A crash may have come between a commit and its sweep.
                 target = store.read_state(TARGET, bytes)
-                store.sweep([signed.head.root, *filter(None, [target])])
+                store.sweep([] if target is None else [target])
             return signed
+
+    def _expire(self) -> None:
+        """Delete old generations even if no new copy arrives, so that an erasure reaches them."""
+        with self._store.lock():
+            self._store.sweep()
 
     def _list_wanted(
         self, offers: Mapping[str, SignedHead | None], office: Party, now: Surroundings
@@ -294,8 +301,7 @@ class CopyExchange:
     def _drop_abandoned(self, root: bytes) -> None:
         """Delete the parts from earlier attempts, unless the present attempt needs them."""
         with self._store.lock():
-            own = self._store.read_head()
-            self._store.sweep([root] if own is None else [root, own.head.root])
+            self._store.sweep([root])
 
     def _commit(self, offer: SignedHead, before: SignedHead | None) -> None:
         with self._store.lock():

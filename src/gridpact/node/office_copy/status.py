@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -54,6 +55,10 @@ class CopyStatus(NamedTuple):
     is_required: bool
     """Whether the rules let no file leave without a partner's confirmation or a person's."""
     has_deputy_taken_over: bool = False
+    damaged: Sequence[str] = ()
+    """The office's damaged, changed or missing files, whose earlier versions the copy keeps."""
+    target: str = ""
+    """The address of the folder or server that has the copy, in place of other validators."""
 
     @property
     def is_retired(self) -> bool:
@@ -116,7 +121,7 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
         condition, since_s = "diverged", 0
     elif sealing is not None and not holders:
         condition, since_s = "behind" if held else "missing", sealing.pending_since_s
-    elif sealing is not None and (changed_s := _read_change_s(home, sealing.revision)):
+    elif sealing is not None and (changed_s := read_change_s(home, sealing.revision)):
         condition, since_s = "behind", changed_s
     elif since_s or signed.head.is_behind(office):
         condition, since_s = "behind", since_s or int(time.time())
@@ -133,6 +138,7 @@ def read_copy_status(home: Path, genesis: Genesis, state: StateReader) -> CopySt
         deputy is not None and deputy.public_key in readers,
         rules >= SEPARATION_SINCE,
         has_deputy_taken_over(genesis, state),
+        store.read_damage() if is_office else (),
     )
 
 
@@ -155,6 +161,6 @@ def read_revision(home: Path) -> str:
     return path.read_text("ascii", "replace") if path.is_file() else ""
 
 
-def _read_change_s(home: Path, revision: str) -> int:
+def read_change_s(home: Path, revision: str) -> int:
     """Return the time of the database's last change if the copy lacks it, and otherwise 0."""
     return 0 if read_revision(home) in {revision, ""} else int((home / REVISION).stat().st_mtime)

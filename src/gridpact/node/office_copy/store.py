@@ -1,15 +1,17 @@
-"""A validator's store for the copy: its head, its encrypted parts, and the peers' versions.
+"""A validator's store for the copy: its heads, its encrypted parts, and the peers' versions.
 
 The head is replaced only when all its parts are durable, and superseded parts are deleted after
-that, so a crash leaves either the old copy or the new one.
+that, so a crash leaves either the old copy or the new one. The first head that a day replaces is
+kept as that day's generation.
 """
 
 from __future__ import annotations
 
 import os
 import time
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import TypeVar
 
@@ -30,7 +32,8 @@ from gridpact.core.files import (
 from gridpact.node.office_copy.heads import Position, SignedHead
 
 FOLDER, HEAD, PARTS = "office-copy", "head", "parts"
-PEERS, SEALED = "peers.json", "sealed.json"
+PEERS, SEALED, DAMAGE = "peers.json", "sealed.json", "damage.json"
+GENERATIONS, GENERATION_DAYS = "generations", 30
 REPLACED = "replaced.json"
 """File with a height at which the peers have another key for the office, until it is reached."""
 CHUNK_BYTES = 2**16
@@ -78,19 +81,68 @@ class LastCopyNote(msgspec.Struct, frozen=True):
     """Wall clock time of the oldest change that no partner had confirmed when this was written."""
 
 
+def read_today() -> date:
+    """Return the day in UTC, by which generations are named."""
+    return datetime.fromtimestamp(time.time(), UTC).date()
+
+
+def list_parts(read_part: Callable[[bytes], bytes | None], roots: Iterable[bytes]) -> set[str]:
+    """Return the names of all parts of some copies, as far as their indexes can be read."""
+    level = set(roots)
+    parts = set(level)
+    for _ in range(2):  # Generations share most pages, and each is read only once.
+        contents = filter(None, map(read_part, level))
+        level = {child for data in contents for child in decode(Part, data).children}
+        parts |= level
+    return {part.hex() for part in parts}
+
+
 class CopyStore:
     """The copy in a validator's folder."""
 
-    def __init__(self, home: Path, chain: bytes) -> None:
-        self.folder, self.chain = home / FOLDER, chain
+    def __init__(self, home: Path, chain: bytes, name: str = FOLDER) -> None:
+        self.folder, self.chain = home / name, chain
 
     def read_head(self) -> SignedHead | None:
         """Return the head; None without one, and if it is damaged or is from before a move."""
+        return self._read_head(self.folder / HEAD)
+
+    def list_heads(self) -> list[SignedHead]:
+        """Return the heads of all generations, the newest first."""
+        paths = [self.folder / HEAD, *(path for _, path in reversed(self._list_days()))]
+        heads = filter(None, map(self._read_head, paths))
+        return list({signed.signature: signed for signed in heads}.values())
+
+    def keep_generation(self, signed: SignedHead, replaced_on: date) -> None:
+        """Keep a head for `GENERATION_DAYS`, unless that day has its generation already."""
+        path = self.folder / GENERATIONS / replaced_on.isoformat()
+        if not path.exists():
+            path.parent.mkdir(parents=True, exist_ok=True)
+            write_atomically(path, encode(signed), OWNER_ONLY)
+
+    def list_expired(self) -> list[Path]:
+        """Return the files of the generations that `sweep` would delete."""
+        # The days are this computer's, so no office can make a partner drop a generation early.
+        today = read_today()
+        return [path for day, path in self._list_days() if (today - day).days >= GENERATION_DAYS]
+
+    def _list_days(self) -> list[tuple[date, Path]]:
+        days = []
+        for path in (self.folder / GENERATIONS).glob("[!.]*"):
+            with suppress(ValueError):
+                days.append((date.fromisoformat(path.name), path))
+        return sorted(days)
+
+    def _read_head(self, path: Path) -> SignedHead | None:
         try:
-            signed = decode(SignedHead, (self.folder / HEAD).read_bytes())
+            signed = decode(SignedHead, path.read_bytes())
         except (FileNotFoundError, CodecError):
             return None
         return signed if signed.is_valid(self.chain) else None
+
+    def read_damage(self) -> list[str]:
+        """Return the office's files that failed their check when they were last to be copied."""
+        return self.read_state(DAMAGE, list[str]) or []
 
     def read_peers(self) -> PeerCopies:
         """Return the stored record of the peers' copies."""
@@ -135,7 +187,7 @@ class CopyStore:
             return None
         return data
 
-    def write_part(self, data: bytes) -> bytes:
+    def write_part(self, data: bytes, *, is_index: bool = False) -> bytes:
         """Store an encoded part, and return its id."""
         self._create()
         part_id = sha256(data)
@@ -167,14 +219,21 @@ class CopyStore:
         return [[part for part in level if part.hex() not in stored] for level in levels]
 
     def commit(self, signed: SignedHead) -> None:
-        """Make a complete copy the current one, and delete all others. Needs the lock."""
+        """Make a complete copy the current one. Needs the lock."""
         sync_folder(self.folder / PARTS)
+        if (last := self.read_head()) is not None and last != signed:
+            self.keep_generation(last, read_today())
         write_atomically(self.folder / HEAD, encode(signed), OWNER_ONLY)
-        self.sweep([signed.head.root])
+        self.sweep()
 
-    def sweep(self, roots: Collection[bytes]) -> None:
-        """Delete the parts that belong to none of these copies. Needs the lock."""
-        kept = {part.hex() for root in roots for level in self.list_levels(root) for part in level}
+    def sweep(self, roots: Collection[bytes] = ()) -> None:
+        """Delete expired generations, and the parts of neither a generation nor these copies.
+
+        Needs the lock.
+        """
+        for path in self.list_expired():
+            path.unlink()
+        kept = list_parts(self.read_part, [*roots, *(item.head.root for item in self.list_heads())])
         for name in self.list_stored() - kept:
             (self.folder / PARTS / name).unlink(missing_ok=True)
         sync_folder(self.folder / PARTS)

@@ -99,16 +99,19 @@ def check_backup(folder: Path, backup: Path, progress: Progress) -> int:
 def check_archive(folder: Path, file: IO[bytes], progress: Progress) -> int:
     """Unpack an archive of `stream_archive` temporarily, and check it as `check_backup` does."""
     with TemporaryDirectory() as temporary:
-        try:
-            with ZipFile(file) as archive:
-                backup = _unpack(archive, Path(temporary))
-        except _DAMAGED_ARCHIVE:
-            _reject(Message("The file is not a ZIP archive, or it is damaged."))
-        return check_backup(folder, backup, progress)
+        return check_backup(folder, unpack_archive(file, Path(temporary)), progress)
+
+
+def unpack_archive(file: Path | IO[bytes], target: Path) -> Path:
+    """Unpack an archive, and return the folder in it that has a community's settings."""
+    try:
+        with ZipFile(file) as archive:
+            return _unpack(archive, target)
+    except _DAMAGED_ARCHIVE:
+        _reject(Message("The file is not a ZIP archive, or it is damaged."))
 
 
 def _unpack(archive: ZipFile, target: Path) -> Path:
-    """Unpack an archive, and return the folder in it that has a community's settings."""
     entries = archive.infolist()
     size = sum(
         entry.file_size + BLOCK_BYTES * len(PurePosixPath(entry.filename).parts)

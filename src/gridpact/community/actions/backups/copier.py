@@ -1,66 +1,57 @@
-"""Making the partners' copy from the office's records, and waiting for its confirmation."""
+"""Making the partners' copy, and waiting until a second place holds the office's records."""
 
 from __future__ import annotations
 
-import shutil
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Event, Thread
-from typing import NamedTuple
 
 from msgspec.structs import replace
 from nacl.exceptions import CryptoError
 
-from gridpact.community.actions.backups.records import OFFICE_ONLY, stamp_records
+from gridpact.community.actions.backups.records import RECOVERY, is_record, stamp_records
+from gridpact.community.actions.backups.snapshots import has_lost_changes, write_snapshot
+from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.types import compute_digest
-from gridpact.community.database.connection import read_database
-from gridpact.community.database.versions import DATABASE
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import LEDGER, OFFICE, SETTINGS
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.payments.held_files import HELD, locate_file
 from gridpact.community.restore import MARK
+from gridpact.community.targets.local_state import FOLDER as TARGET_FOLDER
+from gridpact.community.targets.local_state import read_choice
 from gridpact.community.views.office_copy import (
     check_copied,
+    check_damage,
+    check_target,
     describe_state,
-    identify_file,
     list_held_back,
-    list_outgoing,
     open_store,
+    read_partner_status,
     read_status,
+    require_copied_records,
 )
-from gridpact.core.errors import InputError, StoreError
+from gridpact.core.errors import StoreError
 from gridpact.core.log import get_logger
 from gridpact.ledger.policy.office import get_deputy
 from gridpact.node.client.outages import find_outage
-from gridpact.node.office_copy.encryption import CopyWriter, Reference, seal_box
+from gridpact.node.office_copy.encryption import CopyWriter, seal_box
 from gridpact.node.office_copy.heads import ANCESTORS_MAX, Head, SignedHead, encode_for_signing
-from gridpact.node.office_copy.status import keeps_copies, read_copy_status, read_revision
+from gridpact.node.office_copy.status import keeps_copies, read_copy_status
 from gridpact.node.office_copy.store import FOLDER, SEALED, CopyStore, LastCopyNote
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import SigningKey
-from gridpact.node.verification.backup import copy_database
 from gridpact.operations.view import read_ledger
 
-RECOVERY = "recovery-key.json"
-ATTEMPTS = 5
 POLL_S, SCAN_S = 1.0, 60.0
 """Intervals of the node's look at the top of the folder, and at every file and the ledger."""
 RETRY_S = 5.0
 CONFIRMATION_S = 60.0
 
 _log = get_logger(__name__)
-
-
-class _Snapshot(NamedTuple):
-    root: Reference
-    stamps: dict[str, str]
-    outgoing: list[str]
-    """The invoices and SEPA files, as `identify_file` names them."""
-    revision: str
 
 
 def update_copy(folder: Path, key: SigningKey, *, is_decided: bool = False) -> bool:
@@ -91,7 +82,7 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     last, sealing = store.read_head(), store.read_sealing()
     if last is None or sealing is None or last.position not in sealing.heads or is_decided:
         sealing = None
-    if sealing is not None and _has_lost_changes(folder, sealing):
+    if sealing is not None and has_lost_changes(folder, sealing):
         store.drop_sealing()  # Later changes must not hide that the folder has diverged.
         return False
     if (folder / MARK).exists() or (last is not None and sealing is None and not is_decided):
@@ -108,7 +99,9 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
             if is_same and not any(store.list_missing(last.head.root)):
                 return True
     writer = CopyWriter(store, key, None if last is None else last.head)
-    if (snapshot := _write_records(folder, store, writer)) is None:
+    if (
+        snapshot := write_snapshot(folder, store, writer, is_record, is_decided=is_decided)
+    ) is None:
         return False
     now_s, serial = int(time.time()), 1 if last is None else last.head.serial + 1
     head = Head(
@@ -132,21 +125,10 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
 
 def detect_older_records(folder: Path) -> None:
     """Mark an older database as diverged, before further work takes it past the copy's revision."""
-    if (folder / FOLDER / SEALED).exists():
-        store = open_store(folder)
-        if (sealing := store.read_sealing()) is not None and _has_lost_changes(folder, sealing):
+    for name in (FOLDER, TARGET_FOLDER):
+        store = CopyStore(folder, b"", name)
+        if (sealing := store.read_sealing()) is not None and has_lost_changes(folder, sealing):
             store.drop_sealing()
-
-
-def _has_lost_changes(folder: Path, sealing: LastCopyNote) -> bool:
-    """Return whether the database is missing, or is older than the one in the last copy."""
-    try:
-        with read_database(folder) as db:
-            revision: int = db.execute("SELECT revision FROM office").fetchone()[0]
-    except InputError:
-        return True
-    copied = sealing.revision.strip()
-    return copied.isdecimal() and revision < int(copied)
 
 
 def _seal_for(readers: list[bytes], root_key: bytes) -> Iterator[tuple[bytes, bytes]]:
@@ -155,63 +137,36 @@ def _seal_for(readers: list[bytes], root_key: bytes) -> Iterator[tuple[bytes, by
             yield reader, seal_box(root_key, reader)
 
 
-def _write_records(folder: Path, store: CopyStore, writer: CopyWriter) -> _Snapshot | None:
-    """Store the records as they were at one moment; return None if they keep changing.
-
-    That needs no lock, since every command copes with the state that a crash at any moment leaves.
-    """
-    for _ in range(ATTEMPTS):
-        with suppress(FileNotFoundError):
-            stamps = stamp_records(folder)
-            outgoing = [
-                identify_file(folder, path)
-                for path in list_outgoing(folder)
-                if locate_file(path).relative_to(folder).as_posix() in stamps
-            ]
-            revision = read_revision(folder)
-            for name, stamp in stamps.items():
-                if not writer.has_file(name, stamp):
-                    with _take_snapshot(folder / name, store) as path, path.open("rb") as file:
-                        writer.add_file(name, stamp, file, is_office_only=name in OFFICE_ONLY)
-            if _select_coupled(stamp_records(folder)) == _select_coupled(stamps):
-                return _Snapshot(writer.write_index(stamps), stamps, outgoing, revision)
-    return None
-
-
-def _select_coupled(stamps: dict[str, str]) -> dict[str, str]:
-    """Leave out the web app's databases, which change at any time and depend on no other file."""
-    return {
-        name: stamp
-        for name, stamp in stamps.items()
-        if name == DATABASE or not name.endswith(".sqlite")
-    }
-
-
-@contextmanager
-def _take_snapshot(path: Path, store: CopyStore) -> Iterator[Path]:
-    """Yield a file that can be read; for a database, a temporary and consistent copy."""
-    # Anybody can send the inbox a file with this suffix.
-    if path.suffix != ".sqlite" or path.is_relative_to(store.folder.parent / "inbox"):
-        yield path
-        return
-    scratch = store.folder / "scratch"
-    shutil.rmtree(scratch, ignore_errors=True)
-    scratch.mkdir()
-    try:
-        copy_database(path, scratch / path.name)
-        yield scratch / path.name
-    finally:
-        shutil.rmtree(scratch)
-
-
 def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
-    """Wait until a partner holds the present records; return a finding if none does.
+    """Wait until a partner, or else the target, holds the present records.
 
     Args:
-        key: the office's key. Without it, the node has to make the copy.
+        key: the office's key. Without it, the node has to make the partners' copy.
+    Returns:
+        Findings if the records are not copied, or if files are damaged.
     """
-    if read_status(folder) is None:
+    if read_partner_status(folder) is not None:
+        return [*_wait_for_partners(folder, key), *check_damage(folder)]
+    update_target(folder)
+    return [*check_target(folder), *check_copied(folder), *check_damage(folder)]
+
+
+def finish_copy(folder: Path) -> list[Finding]:
+    """Copy a command's changes to the target; return findings if that fails or finds damage."""
+    if read_choice(folder) is None:
         return []
+    update_target(folder)
+    return [*check_target(folder), *check_damage(folder)]
+
+
+def secure_export(folder: Path) -> None:
+    """Raise InputError unless the target holds the records of an export that is to leave."""
+    if read_partner_status(folder) is None:
+        update_target(folder)
+        require_copied_records(folder)
+
+
+def _wait_for_partners(folder: Path, key: SigningKey | None) -> list[Finding]:
     store, deadline = open_store(folder), time.monotonic() + CONFIRMATION_S
     serial, errors = 0, list[str]()
     while (status := read_status(folder)) and status.state != "diverged" and not status.is_retired:
@@ -238,7 +193,7 @@ def secure_records(folder: Path, key: SigningKey | None) -> list[Finding]:
 
 
 def rename_free_files(folder: Path) -> None:
-    """Give their final names to the SEPA files that a partner holds or a person has released.
+    """Give their final names to the SEPA files that are copied or a person has released.
 
     The caller holds the office's lock, so that no backup misses a file. A rename that a crash
     loses is repeated after the next action.

@@ -6,12 +6,12 @@ import shutil
 import sqlite3
 from contextlib import closing, suppress
 from datetime import datetime
-from fnmatch import fnmatchcase
 from time import sleep
 from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.actions.backups.records import is_database, is_kept
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.demo_guard import require_real
 from gridpact.community.json_lists import read_list, write_list
@@ -21,18 +21,15 @@ from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.mail import SENT, DeliveryRecord
 from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, mark_as_backup
-from gridpact.community.views.anchoring import ANCHORING
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
 from gridpact.core.text.translation import Message
 from gridpact.node.duty_key import DUTY_KEYS, SEALED
-from gridpact.node.office_copy.store import FOLDER as COPY
 from gridpact.node.signer.keyfile import public_key
 from gridpact.node.storage.predecessors import PREDECESSORS, locate_predecessor
 from gridpact.node.storage.store import GENESIS, LedgerStore
 from gridpact.node.verification.backup import copy_database, copy_ledger
 from gridpact.node.verification.succession import check_link
-from gridpact.operations.overdue import FAILURES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -45,24 +42,6 @@ LAST = "last-backup.json"
 TRIES, PAUSE_S = 60, 10.0
 DATABASE = ".sqlite"
 """Suffix of the databases in the folder, such as the accounts of `gridpact serve`."""
-_NODE_FILES = (
-    "signer/*",
-    "*.wal",
-    "cometbft/data/*",
-    "cometbft/tmp/*",
-    "snapshots/*",
-    "trace",
-    "trace-*",
-    "*.log",
-    FAILURES,
-    "retired-*",
-    f"{COPY}/*",
-    f"{ANCHORING}/*",
-)
-"""Patterns of a node's runtime files, which a backup excludes.
-
-A restored copy of an old signer's state could sign twice.
-"""
 
 
 class Backup(msgspec.Struct, frozen=True):
@@ -176,7 +155,8 @@ def _copy(folder: Path, copy: Path) -> int:
 def check_copy(copy: Path) -> Office:
     """Check a copy's databases and open it as a command would; raise InputError if that fails."""
     for path in sorted(copy.rglob(f"*{DATABASE}")):
-        _check_database(path)
+        if is_database(path.relative_to(copy).as_posix()):
+            _check_database(path)
     office = Office.open(copy)
     _require_predecessors(office)
     for path in copy.glob(f"{DOCUMENTS}/*/{SENT}"):
@@ -236,13 +216,7 @@ def _list_files(folder: Path) -> Iterator[Path]:
     """
     for path in folder.rglob("[!.]*"):
         name = path.relative_to(folder).as_posix()
-        if path.parent == folder / LEDGER or any(fnmatchcase(name, own) for own in _NODE_FILES):
-            continue
-        is_servers = path.parent == folder and path.suffix.startswith(DATABASE)  # or its journal
-        is_hidden = any(part.startswith(".") for part in path.relative_to(folder).parts)
-        if (
-            not is_hidden
-            and path.is_file()
-            and (not is_servers or path.name.startswith(OFFICE_DATABASE))
-        ):
+        is_listed = is_kept(name) or name == f"{OFFICE_DATABASE}-journal"
+        is_servers = path.parent == folder and path.suffix == DATABASE and name != OFFICE_DATABASE
+        if is_listed and not is_servers and path.parent != folder / LEDGER and path.is_file():
             yield path

@@ -5,24 +5,21 @@ Every step of a takeover can be repeated, because the copy is replaced only by t
 
 from __future__ import annotations
 
-import os
 import shlex
 import shutil
 import time
 from collections.abc import Iterator
-from itertools import count, groupby
+from itertools import count
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from gridpact.community import clock
-from gridpact.community.actions.backups.copier import RECOVERY, secure_records, update_copy
+from gridpact.community.actions.backups.copier import secure_records, update_copy
+from gridpact.community.actions.backups.extraction import write_files
 from gridpact.community.actions.backups.records import OFFICE_ONLY, SHARED, is_record
-from gridpact.community.actions.execution import Request, get_system_user
-from gridpact.community.actions.office_key import decrypt_with_recovery_code, new_code
+from gridpact.community.actions.execution import log_event
+from gridpact.community.actions.office_key import new_code, open_recovery_file
 from gridpact.community.agents import may_sign_for
 from gridpact.community.creation import require_empty
-from gridpact.community.database.requests import LoggedRequest, finish_request, insert_request
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.mail_password import reseal_mail_password
@@ -120,13 +117,11 @@ def _is_deputy(folder: Path) -> bool:
 
 def open_with_code(folder: Path, head: Head, code: str) -> SigningKey:
     """Return the key that made a copy; raise InputError if the recovery code is another."""
-    with TemporaryDirectory() as temporary:
-        write_atomically(Path(temporary) / RECOVERY, head.recovery_file, OWNER_ONLY)
-        try:
-            return decrypt_with_recovery_code(Path(temporary), code)
-        except InputError as error:
-            text = "this recovery code does not open the copy; only the office's latest code does"
-            raise _build_stop(folder, "copy_locked", text) from error
+    try:
+        return open_recovery_file(head.recovery_file, code)
+    except InputError as error:
+        text = "this recovery code does not open the copy; only the office's latest code does"
+        raise _build_stop(folder, "copy_locked", text) from error
 
 
 def read_own_copy(folder: Path) -> Head:
@@ -144,7 +139,7 @@ def extract_copy(folder: Path, key: SigningKey, target: Path) -> None:
     store = open_store(folder)
     with store.lock(), written_aside(target) as aside:
         aside.chmod(0o700)
-        _decrypt_into(store, read_own_copy(folder), key, aside)
+        write_files(read_copy(store, read_own_copy(folder), key), aside, is_record)
 
 
 def wait_for_newest(folder: Path, *, accepts_older: bool = False) -> Head:
@@ -236,28 +231,11 @@ def take_over(
         renewed = 0 if key.public == head.office_key else _renew_member_keys(office, key)
         code = new_code(folder / KEY, passphrase)
         confirm_restore(office, is_takeover=True)
-        _log_takeover(office)
+        summary = Message("The office continues here with the partners' copy of its records.")
+        log_event(office, "takeover", Message("Taking over the office"), summary)
         replace_copy(office, key)
         (folder / NEW_KEY).unlink(missing_ok=True)
         return Takeover(head, code, renewed, retired, findings + secure_records(folder, key))
-
-
-def _log_takeover(office: Office) -> None:
-    """Add a line to `community history`; a takeover does not run as an action."""
-    request, title = Request("command", get_system_user()), Message("Taking over the office")
-    row = LoggedRequest(
-        number=0,
-        id=request.hashed_id,
-        fingerprint=request.fingerprint,
-        time=clock.now(office),
-        channel=request.channel,
-        author=request.author,
-        action="takeover",
-        title=title,
-        member="",
-    )
-    summary = Message("The office continues here with the partners' copy of its records.")
-    finish_request(office.folder, insert_request(office.folder, row), summary, [])
 
 
 def require_key_file(folder: Path) -> Path:
@@ -301,7 +279,7 @@ def _install_records(folder: Path, store: CopyStore, head: Head, key: SigningKey
     shutil.rmtree(staging, ignore_errors=True)
     staging.mkdir(mode=0o700)
     try:
-        _decrypt_into(store, head, key, staging)
+        write_files(read_copy(store, head, key), staging, is_record)
         # The copy may lack the office's last moments, so the guards of a restore apply.
         mark_as_backup(staging, head.made)
         stop_runs(staging)
@@ -325,27 +303,6 @@ def _install_records(folder: Path, store: CopyStore, head: Head, key: SigningKey
 
 def _list_with_journals(folder: Path, name: str) -> list[Path]:
     return [*folder.glob(name), *(folder.glob(f"{name}-*") if name.endswith(".sqlite") else ())]
-
-
-def _decrypt_into(store: CopyStore, head: Head, key: SigningKey, target: Path) -> None:
-    try:
-        for name, pieces in groupby(read_copy(store, head, key), lambda piece: piece[0]):
-            # The office may have been hostile, or have run a later release.
-            if not is_record(name):
-                raise StoreError(
-                    f"{store.folder}: the copy has the unknown file {name!r}; upgrade gridpact"
-                )
-            path = target / name
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.touch(OWNER_ONLY, exist_ok=False)
-            with path.open("wb") as file:
-                file.writelines(content for _, content in pieces)
-                file.flush()
-                os.fsync(file.fileno())
-        for path in filter(Path.is_dir, target.rglob("*")):
-            sync_folder(path)
-    except OSError as error:
-        raise StoreError(f"{target}: {error.strerror}; the copy was not decrypted") from error
 
 
 def _renew_member_keys(office: Office, key: SigningKey) -> int:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec.structs import replace
 
 from gridpact.community.actions.backups.schedule import read_schedule, run_backup
+from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing import ClosePeriod, SendDocuments, hash_documents
 from gridpact.community.actions.execution import Request, apply_plan, make_plan, perform
 from gridpact.community.actions.payments import CreateBankFiles
@@ -23,8 +24,9 @@ from gridpact.community.findings import Finding, Level, build_stop, list_finding
 from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.periods.run_log import Run, Step, save_run
 from gridpact.community.restore import is_restored
+from gridpact.community.targets.local_state import read_choice
 from gridpact.community.views.monthly_run import check_bank_records
-from gridpact.community.views.office_copy import UNCONFIRMED
+from gridpact.community.views.office_copy import UNCONFIRMED, check_target
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.node.client.outages import OUTAGE_CODES
@@ -177,6 +179,10 @@ def _write_files(session: Session, run: Run) -> _Result:
 def _back_up(session: Session, _: Run) -> _Result:
     office = session.office
     schedule = read_schedule(office.folder)
+    if schedule is None and read_choice(office.folder) is not None:
+        update_target(office.folder)
+        findings = check_target(office.folder)
+        return not findings, findings
     if schedule is None or is_demo(office.folder):
         text = Message("No backup was made, because no place for backups is chosen.")
         return False, [Finding("no_backup_place", Level.WARNING, text)]

@@ -1,0 +1,230 @@
+"""Reading a folder into a copy, with the checks that keep damage out of it."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sqlite3
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from pathlib import Path
+from typing import IO, NamedTuple
+
+from gridpact.community.actions.backups.records import (
+    OFFICE_ONLY,
+    RECOVERY,
+    is_database,
+    is_ledger,
+    is_record,
+    stamp_records,
+)
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.consistency import is_ledger_outdated
+from gridpact.community.database.versions import DATABASE, REVISION
+from gridpact.community.ledger_cache import LedgerCache
+from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
+from gridpact.community.payments.held_files import HELD
+from gridpact.community.settings import PROFILE_FILE
+from gridpact.community.views.office_copy import is_outgoing
+from gridpact.core.errors import InputError, StoreError
+from gridpact.core.text.translation import Message
+from gridpact.ledger.app.genesis_files import genesis_from_json
+from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.office_copy.encryption import CopyWriter, Reference
+from gridpact.node.office_copy.status import read_revision
+from gridpact.node.office_copy.store import DAMAGE, CopyStore, LastCopyNote
+from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.store import DATABASE as LEDGER_DATABASE
+from gridpact.node.storage.store import GENESIS, LedgerStore
+
+ATTEMPTS = 5
+_LEDGER, _GENESIS = f"{LEDGER}/{LEDGER_DATABASE}", f"{LEDGER}/{GENESIS}"
+COUPLED = frozenset((DATABASE, REVISION, _LEDGER))
+"""The files whose earlier version would contradict the others, so that no copy can be made."""
+_SETTINGS = (SETTINGS, PROFILE_FILE)
+_KEYS = (KEY, RECOVERY, DUTY_KEY)
+_CORRUPT = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
+
+
+class Snapshot(NamedTuple):
+    """The stored state of a folder at one moment."""
+
+    root: Reference
+    stamps: dict[str, str]
+    outgoing: list[str]
+    """The invoices, reminders and SEPA files, as `identify_file` names them."""
+    revision: str
+
+
+class _DamageError(Exception):
+    """A file has failed its check."""
+
+
+def has_lost_changes(folder: Path, sealing: LastCopyNote) -> bool:
+    """Return whether the database is missing, or is older than the one in the last copy."""
+    try:
+        with read_database(folder) as db:
+            revision: int = db.execute("SELECT revision FROM office").fetchone()[0]
+    except InputError:
+        return True
+    except StoreError:  # The check of the file reports that.
+        return False
+    copied = sealing.revision.strip()
+    return copied.isdecimal() and revision < int(copied)
+
+
+def write_snapshot(
+    folder: Path,
+    store: CopyStore,
+    writer: CopyWriter,
+    is_included: Callable[[str], bool],
+    *,
+    is_decided: bool = False,
+) -> Snapshot | None:
+    """Store the files as they were at one moment; return None if they keep changing.
+
+    That needs no lock, since every command copes with the state that a crash at any moment leaves.
+    A damaged file keeps its earlier version, and is noted in `store`.
+
+    Args:
+        is_decided: whether a person has accepted that issued files have changed or are missing.
+    Raises:
+        StoreError: a file without which the copy would be useless is damaged.
+    """
+    reader = _Reader(folder, store.folder / "scratch", writer, is_included, is_decided)
+    for _ in range(ATTEMPTS):
+        with suppress(FileNotFoundError):
+            stamps, revision = stamp_records(folder, is_included), read_revision(folder)
+            damaged = reader.add_files(stamps)
+            if _select_coupled(stamp_records(folder, is_included)) != _select_coupled(stamps):
+                continue
+            if damaged != store.read_damage():
+                store.write_state(DAMAGE, damaged)
+            kept = [name for name in damaged if writer.keep_earlier(name)]
+            names = stamps.keys() - damaged | set(kept)
+            if not COUPLED.isdisjoint(damaged) or set(damaged) & {*_SETTINGS, *_KEYS} - names:
+                text = Message("No copy was made, because the folder is damaged.")
+                raise StoreError(text)
+            outgoing = [
+                " ".join([name.removesuffix(HELD), *stamp.split()[:2]])
+                for name, stamp in stamps.items()
+                if is_outgoing(name) and name not in damaged
+            ]
+            return Snapshot(writer.write_index(names), stamps, outgoing, revision)
+    return None
+
+
+def _select_coupled(stamps: dict[str, str]) -> dict[str, str]:
+    """Leave out the web app's databases and the ledger, which may change at any time.
+
+    Neither gets ahead of the office's records without a change of those.
+    """
+    return {name: stamps[name] for name in stamps if name == DATABASE or not is_database(name)}
+
+
+class _Reader(NamedTuple):
+    """Checks the changed files of a folder, and adds them to a copy."""
+
+    folder: Path
+    scratch: Path
+    writer: CopyWriter
+    is_included: Callable[[str], bool]
+    is_decided: bool
+
+    def add_files(self, stamps: dict[str, str]) -> list[str]:
+        """Add the files that pass their checks, and return the names of the others."""
+        changed = [name for name, stamp in stamps.items() if not self.writer.has_file(name, stamp)]
+        damaged = {name for name in self.writer.list_earlier() if self._is_lost(name, stamps)}
+        for name in changed:
+            # Only the partners' copy has a reader who must not see logins.
+            is_office_only = self.is_included is is_record and name in OFFICE_ONLY
+            try:
+                with self._open(name) as file:
+                    self.writer.add_file(name, stamps[name], file, is_office_only=is_office_only)
+            except _DamageError:
+                damaged.add(name)
+        if {*COUPLED, _GENESIS}.isdisjoint(damaged):
+            damaged.update(self._list_contradictions(changed))
+        for name in damaged:
+            self.writer.keep_earlier(name)  # Otherwise a further attempt would not check it again.
+        return sorted(damaged)
+
+    def _list_contradictions(self, changed: list[str]) -> list[str]:
+        """Return the changed files with which the folder would not open."""
+        if _LEDGER in changed:
+            with closing(LedgerStore.open(self.folder / LEDGER, writable=False)) as ledger:
+                if is_ledger_outdated(self.folder, ledger):
+                    return [_LEDGER]
+        if settings := [name for name in _SETTINGS if name in changed]:
+            try:
+                Office.open(
+                    self.folder, may_lack_members=True, cache=LedgerCache(with_archive=False)
+                )
+            except InputError:
+                return settings
+        return []
+
+    def _is_lost(self, name: str, stamps: dict[str, str]) -> bool:
+        """Return whether a file of the last copy is missing, although nothing ever deletes it."""
+        if name in stamps:
+            return False
+        if name in COUPLED or name in {SETTINGS, KEY, RECOVERY, _GENESIS}:
+            return True
+        # People move SEPA files away after the upload, and the database has their payments.
+        is_letter = is_outgoing(name) and name.endswith(".pdf")
+        return not self.is_decided and (is_letter or is_database(name) or name == DUTY_KEY)
+
+    @contextmanager
+    def _open(self, name: str) -> Iterator[IO[bytes]]:
+        """Yield a checked file; for a database, a temporary and consistent copy."""
+        with ExitStack() as stack:
+            path = self.folder / name
+            if is_database(name):
+                shutil.rmtree(self.scratch, ignore_errors=True)  # left by a killed program
+                self.scratch.mkdir()
+                stack.callback(shutil.rmtree, self.scratch)
+                path = self._copy_database(name)
+            try:
+                file = stack.enter_context(path.open("rb"))
+                self._check(name, file)
+            except FileNotFoundError:
+                raise
+            except (OSError, ValueError, RecursionError, InputError) as error:
+                raise _DamageError from error
+            yield file
+
+    def _check(self, name: str, file: IO[bytes]) -> None:
+        if is_outgoing(name) and not self.is_decided:
+            versions = name, name + HELD
+            if any(self.writer.has_changed(version, file) for version in versions):
+                raise _DamageError
+        elif name == _GENESIS:
+            genesis_from_json(file.read(), name, "")
+        elif name in _KEYS or (
+            name.endswith(".json") and is_record(name) and not name.startswith("inbox/")
+        ):
+            json.load(file)
+        file.seek(0)
+
+    def _copy_database(self, name: str) -> Path:
+        source, path = self.folder / name, self.scratch / "copy"
+        # SQLite takes an emptied file for a new database.
+        if not source.stat().st_size and self.writer.has_content(name):
+            raise _DamageError
+        # Only a writer can roll back the journal of a killed program.
+        address = f"{source.resolve().as_uri()}?mode={'ro' if is_ledger(name) else 'rw'}"
+        with (
+            store_errors(source.parent),
+            closing(sqlite3.connect(address, uri=True, timeout=60)) as original,
+            closing(sqlite3.connect(path)) as copy,
+        ):
+            try:
+                copy.execute("PRAGMA synchronous = OFF")  # It is deleted in a moment.
+                original.backup(copy)
+                if copy.execute("PRAGMA integrity_check(1)").fetchone()[0] != "ok":
+                    raise _DamageError
+            except sqlite3.DatabaseError as error:
+                if error.sqlite_errorcode & 0xFF in _CORRUPT:
+                    raise _DamageError from error
+                raise
+        return path

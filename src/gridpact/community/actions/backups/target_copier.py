@@ -1,0 +1,287 @@
+"""Keeping the copy on a community's target up to date. That needs no passphrase."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager, suppress
+from itertools import pairwise
+from pathlib import Path
+from threading import Event, Thread
+from typing import NamedTuple
+
+from gridpact.community.actions.backups.records import RECOVERY, is_kept, stamp_records
+from gridpact.community.actions.backups.snapshots import has_lost_changes, write_snapshot
+from gridpact.community.actions.types import compute_digest
+from gridpact.community.office import is_moving
+from gridpact.community.restore import MARK
+from gridpact.community.targets.local_state import (
+    CHOICE,
+    FOLDER,
+    Choice,
+    open_local_store,
+    read_choice,
+    read_failure,
+    save_failure,
+)
+from gridpact.community.targets.store import TargetStore, connect, name_folder, name_head
+from gridpact.community.views.office_copy import RELEASED, identify_file, list_outgoing
+from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
+from gridpact.core.text.translation import Message, verbatim
+from gridpact.node.office_copy.encryption import CopyWriter, seal_box
+from gridpact.node.office_copy.heads import Head, SignedHead, encode_for_signing
+from gridpact.node.office_copy.store import (
+    GENERATION_DAYS,
+    SEALED,
+    CopyStore,
+    LastCopyNote,
+    list_parts,
+    read_today,
+)
+from gridpact.node.signer.keyfile import SigningKey, new_key, public_key, unlock
+
+COPY_KEY, CHECKED = "key.json", "checked.json"
+"""Files of the local store: the key that makes copies, and the day of the last daily check."""
+POLL_S = 20.0
+PAUSE_FACTOR = 9
+"""A market's ledger changes all day, and copying a large one gets a tenth of a processor."""
+
+_log = get_logger(__name__)
+
+
+class Basis(NamedTuple):
+    """The generation that a folder was restored from, whose parts its first copy reuses."""
+
+    head: Head
+    reader: SigningKey
+
+
+def create_folders(choice: Choice) -> None:
+    """Create a community's folders on its target; raise TargetError if that fails."""
+    name = name_folder(choice.identity)
+    with connect(choice.target) as storage, closing(TargetStore(storage, name)) as remote:
+        remote.create()
+
+
+def attach_target(folder: Path, choice: Choice, heads: Sequence[SignedHead] = ()) -> None:
+    """Make a target the community's, in place of any other.
+
+    Args:
+        heads: the target's generations that the folder is to continue, the oldest first.
+    """
+    store = open_local_store(folder, choice)
+    with store.lock():
+        last = read_choice(folder)
+        if last is None or last.target.address != choice.target.address:
+            _clear(store)
+            # The present files have had their chance to leave, and members must still get them.
+            store.write_state(RELEASED, {identify_file(folder, p) for p in list_outgoing(folder)})
+        if heads:
+            _store_heads(store, heads)
+            store.write_state(SEALED, LastCopyNote([heads[-1].position], "", "", {}, 0))
+        store.write_state(CHOICE, choice)
+
+
+def detach_target(folder: Path) -> None:
+    """End the copies to the community's target, and leave those that it has."""
+    store = CopyStore(folder, b"", FOLDER)
+    with store.lock():
+        _clear(store)
+
+
+def _clear(store: CopyStore) -> None:
+    (store.folder / CHOICE).unlink(missing_ok=True)  # first, so that a crash leaves no half state
+    for path in store.folder.glob("[!.]*"):
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
+
+
+def update_target(
+    folder: Path, *, is_decided: bool = False, checks: bool = False, basis: Basis | None = None
+) -> None:
+    """Copy the folder's changes to its target, if it has one. A failure is recorded, not raised.
+
+    Once a day, this also deletes expired generations and checks what the target holds.
+
+    Args:
+        is_decided: whether a person has chosen these records in place of any others.
+        checks: whether to check the target now, even if nothing has changed.
+    """
+    if read_choice(folder) is None or (folder / MARK).exists() or is_moving(folder):
+        return
+    try:
+        with CopyStore(folder, b"", FOLDER).lock():
+            if (choice := read_choice(folder)) is not None:
+                _update(folder, choice, basis, is_decided=is_decided, checks=checks or is_decided)
+                save_failure(folder, None)
+    except (GridpactError, OSError) as error:
+        reason = error.args[0] if error.args else None
+        with suppress(GridpactError, OSError):  # This computer's own disk may be full.
+            save_failure(folder, reason if isinstance(reason, Message) else verbatim(str(error)))
+
+
+@contextmanager
+def _open_target(folder: Path, choice: Choice) -> Iterator[tuple[CopyStore, TargetStore]]:
+    store, name = open_local_store(folder, choice), name_folder(choice.identity)
+    with connect(choice.target) as storage, closing(TargetStore(storage, name, store)) as remote:
+        yield store, remote
+
+
+def _update(
+    folder: Path, choice: Choice, basis: Basis | None, *, is_decided: bool, checks: bool
+) -> None:
+    store = open_local_store(folder, choice)
+    last, note = store.read_head(), store.read_sealing()
+    if note is not None and has_lost_changes(folder, note):
+        store.drop_sealing()  # Later changes must not hide that the folder has diverged.
+        note = None
+    if last is not None and note is None and not is_decided:
+        return
+    is_daily = store.read_state(CHECKED, str) != str(read_today())
+    checks = checks or is_daily or read_failure(folder) is not None
+    is_same = False
+    if last is not None and note is not None and note.heads[0] == last.position:
+        with suppress(FileNotFoundError):
+            is_same = note.fingerprint == _compute_fingerprint(stamp_records(folder, is_kept))
+    if is_same and not checks:
+        return
+    with _open_target(folder, choice) as (_, remote):
+        names = remote.list_heads()
+        if note is not None and (last is None or note.heads[0] != last.position):
+            # A crash or an error came before the target's answer, so nothing relies on this head.
+            remote.delete_heads([unconfirmed := name_head(note.heads[0])])
+            names = [name for name in names if name != unconfirmed]
+        if _adopt_foreign_heads(store, remote, names) and not is_decided:
+            return
+        last = store.read_head()
+        is_present = last is not None and name_head(last.position) in names
+        if checks or not is_present:
+            remote.scan_parts()
+            if is_present or not names:  # A full target gets its space back first.
+                _prune(store, remote, names)
+            if is_daily:
+                _verify_sample(remote)
+                store.write_state(CHECKED, str(read_today()))
+        else:
+            remote.stored = _list_parts(remote, store.list_heads())
+        is_unchanged = is_same and is_present and not is_decided
+        if last and is_unchanged and _list_parts(remote, [last]) <= remote.stored:
+            return
+        if _write_copy(folder, store, remote, basis, is_decided=is_decided):
+            _prune(store, remote, names)
+
+
+def _adopt_foreign_heads(store: CopyStore, remote: TargetStore, names: Sequence[str]) -> bool:
+    """Return whether another folder has written to the target, and if so, record its heads."""
+    last = store.read_head()
+    own = "" if last is None else name_head(last.position)
+    # A name begins with its serial number, which one folder never uses twice.
+    later = [name for name in names if name != own and name[:10] >= own[:10]]
+    if not any(map(remote.read_head, later)):
+        return False
+    store.drop_sealing()
+    _store_heads(store, list(filter(None, map(remote.read_head, names))))
+    return True
+
+
+def _store_heads(store: CopyStore, heads: Sequence[SignedHead]) -> None:
+    for older, newer in pairwise(heads):
+        store.keep_generation(older, newer.head.made.date())
+    store.commit(heads[-1])
+
+
+def _write_copy(
+    folder: Path, store: CopyStore, remote: TargetStore, basis: Basis | None, *, is_decided: bool
+) -> bool:
+    """Add a generation; return False if the folder keeps changing."""
+    last, note = store.read_head(), store.read_sealing()
+    recovery, office_key = _read_recovery(folder, None if last is None else last.head)
+    path = store.folder / COPY_KEY
+    # The office's key is replaced when the folder may have been stolen, with this key in it.
+    if last is not None and office_key not in dict(last.head.readers):
+        path.unlink(missing_ok=True)
+    if not path.exists():
+        new_key(path, None)
+    key = unlock(path)
+    writer = CopyWriter(remote, key, *(basis or (None if last is None else last.head, None)))
+    if (snapshot := write_snapshot(folder, store, writer, is_kept, is_decided=is_decided)) is None:
+        return False
+    if _read_recovery(folder, None if last is None else last.head)[0] != recovery:
+        return False
+    now_s, serial = int(time.time()), 1 if last is None else last.head.serial + 1
+    readers = [(reader, seal_box(snapshot.root.key, reader)) for reader in (key.public, office_key)]
+    head = Head(
+        *(store.chain, 0, serial, [], [], now_s, 0),
+        *(key.public, snapshot.root.id, readers, recovery),
+    )
+    signed = SignedHead(head, key.sign(encode_for_signing(head)))
+    known = {} if note is None else note.first_serials
+    note = LastCopyNote(
+        [signed.position] if last is None else [signed.position, last.position],
+        _compute_fingerprint(snapshot.stamps),
+        snapshot.revision,
+        {name: known.get(name, serial) for name in snapshot.outgoing},
+        now_s,
+    )
+    store.write_state(SEALED, note)
+    remote.write_head(signed)
+    store.commit(signed)  # This is the confirmation for which invoices and SEPA files wait.
+    return True
+
+
+def _read_recovery(folder: Path, last: Head | None) -> tuple[bytes, bytes]:
+    """Return the office's key under its recovery code, and the public half of that key."""
+    try:
+        office_key = public_key(folder / RECOVERY)
+        return (folder / RECOVERY).read_bytes(), office_key
+    except GridpactError:
+        if last is None:
+            raise
+        return last.recovery_file, last.readers[1][0]  # The snapshot reports the damage.
+
+
+def _prune(store: CopyStore, remote: TargetStore, names: Sequence[str]) -> None:
+    """Delete the heads and parts of no generation that is kept."""
+    if store.list_expired():
+        store.sweep()
+    heads = store.list_heads()
+    remote.delete_heads(set(names) - {name_head(signed.position) for signed in heads})
+    remote.delete_parts(remote.stored - _list_parts(remote, heads))
+
+
+def _verify_sample(remote: TargetStore) -> None:
+    """Read another share of the parts back each day, since all generations have the same ones."""
+    share = read_today().toordinal() % GENERATION_DAYS
+    remote.verify_parts([n for n in remote.stored if int(n[:8], 16) % GENERATION_DAYS == share])
+
+
+def _list_parts(remote: TargetStore, heads: Sequence[SignedHead]) -> set[str]:
+    return list_parts(remote.read_index_part, (signed.head.root for signed in heads))
+
+
+def _compute_fingerprint(stamps: dict[str, str]) -> str:
+    return compute_digest(sorted(stamps.items()))
+
+
+@contextmanager
+def follow_target(folder: Path) -> Iterator[None]:
+    """Keep the target's copy up to date in a thread, for as long as a server or a node runs."""
+    stop = Event()
+
+    def follow() -> None:
+        pause_s = POLL_S
+        while not stop.wait(pause_s):
+            started_s = time.thread_time()
+            try:
+                update_target(folder)
+            except Exception:  # noqa: BLE001 - an unattended program tries again
+                _log.exception("copy not made")
+            pause_s = max(POLL_S, PAUSE_FACTOR * (time.thread_time() - started_s))
+
+    # The thread is not joined, so that a silent server cannot delay a shutdown.
+    Thread(target=follow, name="target", daemon=True).start()
+    try:
+        yield
+    finally:
+        stop.set()

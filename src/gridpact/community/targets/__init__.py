@@ -1,0 +1,1 @@
+"""The places for a community's encrypted copy: a folder on another disk, or a WebDAV server."""
