@@ -252,10 +252,10 @@ _COMMUNITY = Group(
                 "office.office_copy:copy", "Check the validators' copy of the office's records."
             ),
             "deputy": Command(
-                "office.office_copy:deputy", "Create the key that lets your validator take over."
+                "office.takeover:deputy", "Create the key that lets your validator take over."
             ),
             "takeover": Command(
-                "office.office_copy:takeover", "Make your validator the office, from that copy."
+                "office.takeover:takeover", "Make your validator the office, from that copy."
             ),
         },
     },
