@@ -59,7 +59,7 @@ NOT_COPIED = {
     *("last-backup.json", "last-audit.json", "backup-schedule.json", "backup-failure.json"),
     *("next-key.json", "duty-key-NAME-KEY.json", ".node-key-handover", ".server-key-handover"),
     *("batteries.sqlite", "takeover-key.json", "this-is-a-backup.json"),
-    "anchoring/",
+    *("anchoring/", "target-copy/"),
 }
 """The ledger, keys, and what holds only for one computer."""
 
