@@ -26,7 +26,12 @@ from gridpact.community.targets.local_state import (
     save_failure,
 )
 from gridpact.community.targets.store import TargetStore, connect, name_folder, name_head
-from gridpact.community.views.office_copy import RELEASED, identify_file, list_outgoing
+from gridpact.community.views.office_copy import (
+    RELEASED,
+    identify_file,
+    list_held_back,
+    list_outgoing,
+)
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, verbatim
@@ -44,6 +49,8 @@ from gridpact.node.signer.keyfile import SigningKey, new_key, public_key, unlock
 
 COPY_KEY, CHECKED = "key.json", "checked.json"
 """Files of the local store: the key that makes copies, and the day of the last daily check."""
+NEXT_KEY = "next-key.json"
+"""A new key for copies, until the target has the first one that it has made."""
 POLL_S = 20.0
 PAUSE_FACTOR = 9
 """A market's ledger changes all day, and copying a large one gets a tenth of a processor."""
@@ -75,9 +82,12 @@ def attach_target(folder: Path, choice: Choice, heads: Sequence[SignedHead] = ()
     with store.lock():
         last = read_choice(folder)
         if last is None or last.target.address != choice.target.address:
+            # Members must still get the files that have had their chance to leave.
+            paths = set(list_outgoing(folder))
+            if last is not None:
+                paths.difference_update(list_held_back(folder, paths))
             _clear(store)
-            # The present files have had their chance to leave, and members must still get them.
-            store.write_state(RELEASED, {identify_file(folder, p) for p in list_outgoing(folder)})
+            store.write_state(RELEASED, {identify_file(folder, path) for path in paths})
         if heads:
             _store_heads(store, heads)
             store.write_state(SEALED, LastCopyNote([heads[-1].position], "", "", {}, 0))
@@ -112,8 +122,8 @@ def update_target(
         return
     try:
         with CopyStore(folder, b"", FOLDER).lock():
-            if (choice := read_choice(folder)) is not None:
-                _update(folder, choice, basis, is_decided=is_decided, checks=checks or is_decided)
+            choice, checks = read_choice(folder), checks or is_decided
+            if choice and _update(folder, choice, basis, is_decided=is_decided, checks=checks):
                 save_failure(folder, None)
     except (GridpactError, OSError) as error:
         reason = error.args[0] if error.args else None
@@ -130,14 +140,15 @@ def _open_target(folder: Path, choice: Choice) -> Iterator[tuple[CopyStore, Targ
 
 def _update(
     folder: Path, choice: Choice, basis: Basis | None, *, is_decided: bool, checks: bool
-) -> None:
+) -> bool:
+    """Return False if the folder keeps changing, so that an earlier failure still stands."""
     store = open_local_store(folder, choice)
     last, note = store.read_head(), store.read_sealing()
     if note is not None and has_lost_changes(folder, note):
         store.drop_sealing()  # Later changes must not hide that the folder has diverged.
         note = None
     if last is not None and note is None and not is_decided:
-        return
+        return True
     is_daily = store.read_state(CHECKED, str) != str(read_today())
     checks = checks or is_daily or read_failure(folder) is not None
     is_same = False
@@ -145,15 +156,13 @@ def _update(
         with suppress(FileNotFoundError):
             is_same = note.fingerprint == _compute_fingerprint(stamp_records(folder, is_kept))
     if is_same and not checks:
-        return
+        return True
     with _open_target(folder, choice) as (_, remote):
         names = remote.list_heads()
         if note is not None and (last is None or note.heads[0] != last.position):
-            # A crash or an error came before the target's answer, so nothing relies on this head.
-            remote.delete_heads([unconfirmed := name_head(note.heads[0])])
-            names = [name for name in names if name != unconfirmed]
+            names = _settle_last_attempt(store, remote, names, note)
         if _adopt_foreign_heads(store, remote, names) and not is_decided:
-            return
+            return True
         last = store.read_head()
         is_present = last is not None and name_head(last.position) in names
         if checks or not is_present:
@@ -162,14 +171,33 @@ def _update(
                 _prune(store, remote, names)
             if is_daily:
                 _verify_sample(remote)
-                store.write_state(CHECKED, str(read_today()))
         else:
             remote.stored = _list_parts(remote, store.list_heads())
-        is_unchanged = is_same and is_present and not is_decided
-        if last and is_unchanged and _list_parts(remote, [last]) <= remote.stored:
-            return
-        if _write_copy(folder, store, remote, basis, is_decided=is_decided):
+        is_complete = last is None or _list_parts(remote, [last]) <= remote.stored
+        if not is_complete:  # Otherwise the run after a crash would count on the lost parts.
+            save_failure(folder, Message("A part of it is missing or damaged."))
+        if is_daily:
+            store.write_state(CHECKED, str(read_today()))
+        if is_same and is_present and is_complete and not is_decided:
+            return True
+        if is_written := _write_copy(folder, store, remote, basis, is_decided=is_decided):
             _prune(store, remote, names)
+        return is_written
+
+
+def _settle_last_attempt(
+    store: CopyStore, remote: TargetStore, names: list[str], note: LastCopyNote
+) -> list[str]:
+    """Drop or accept the noted head, which the local store lacks; return the remaining names."""
+    last, noted = store.read_head(), name_head(note.heads[0])
+    if last is not None and last.position in note.heads:
+        # A crash or an error came before the target's answer, so nothing relies on this head.
+        remote.delete_heads([noted])
+        return [name for name in names if name != noted]
+    # The local head may have been lost after files had left, so the target's must stay.
+    if (signed := remote.read_head(noted)) is not None:
+        store.commit(signed)
+    return names
 
 
 def _adopt_foreign_heads(store: CopyStore, remote: TargetStore, names: Sequence[str]) -> bool:
@@ -178,7 +206,13 @@ def _adopt_foreign_heads(store: CopyStore, remote: TargetStore, names: Sequence[
     own = "" if last is None else name_head(last.position)
     # A name begins with its serial number, which one folder never uses twice.
     later = [name for name in names if name != own and name[:10] >= own[:10]]
-    if not any(map(remote.read_head, later)):
+    is_foreign = any(map(remote.read_head, later))
+    if not is_foreign and own not in names:
+        # A restore that had to fall back counts on from a lower number, but with a key of its own.
+        keys = {signed.head.office_key for signed in store.list_heads()}
+        heads = filter(None, map(remote.read_head, names))
+        is_foreign = any(signed.head.office_key not in keys for signed in heads)
+    if not is_foreign:
         return False
     store.drop_sealing()
     _store_heads(store, list(filter(None, map(remote.read_head, names))))
@@ -187,7 +221,8 @@ def _adopt_foreign_heads(store: CopyStore, remote: TargetStore, names: Sequence[
 
 def _store_heads(store: CopyStore, heads: Sequence[SignedHead]) -> None:
     for older, newer in pairwise(heads):
-        store.keep_generation(older, newer.head.made.date())
+        # The day's own place stays free for the newest head, which a restore of an older one ends.
+        store.keep_generation(older, newer.head.made.date(), f"-{older.head.serial:010d}")
     store.commit(heads[-1])
 
 
@@ -197,20 +232,16 @@ def _write_copy(
     """Add a generation; return False if the folder keeps changing."""
     last, note = store.read_head(), store.read_sealing()
     recovery, office_key = _read_recovery(folder, None if last is None else last.head)
-    path = store.folder / COPY_KEY
-    # The office's key is replaced when the folder may have been stolen, with this key in it.
-    if last is not None and office_key not in dict(last.head.readers):
-        path.unlink(missing_ok=True)
-    if not path.exists():
-        new_key(path, None)
-    key = unlock(path)
-    writer = CopyWriter(remote, key, *(basis or (None if last is None else last.head, None)))
+    key, reader = _choose_keys(store, None if last is None else last.head, office_key)
+    writer = CopyWriter(remote, key, *(basis or (None if last is None else last.head, reader)))
     if (snapshot := write_snapshot(folder, store, writer, is_kept, is_decided=is_decided)) is None:
         return False
     if _read_recovery(folder, None if last is None else last.head)[0] != recovery:
         return False
     now_s, serial = int(time.time()), 1 if last is None else last.head.serial + 1
-    readers = [(reader, seal_box(snapshot.root.key, reader)) for reader in (key.public, office_key)]
+    if note is not None:  # An unanswered head may still arrive, and must then count as older.
+        serial = max(serial, note.heads[0].serial + 1)
+    readers = [(public, seal_box(snapshot.root.key, public)) for public in (key.public, office_key)]
     head = Head(
         *(store.chain, 0, serial, [], [], now_s, 0),
         *(key.public, snapshot.root.id, readers, recovery),
@@ -226,8 +257,25 @@ def _write_copy(
     )
     store.write_state(SEALED, note)
     remote.write_head(signed)
+    if key is not reader:
+        (store.folder / NEXT_KEY).replace(store.folder / COPY_KEY)
     store.commit(signed)  # This is the confirmation for which invoices and SEPA files wait.
     return True
+
+
+def _choose_keys(
+    store: CopyStore, last: Head | None, office_key: bytes
+) -> tuple[SigningKey, SigningKey | None]:
+    """Return the key for the next copy, and the present key, which the checks of files need."""
+    present = None
+    with suppress(GridpactError):  # A missing or damaged key is replaced.
+        present = unlock(store.folder / COPY_KEY)
+    # The office's key is replaced when the folder may have been stolen, with this key in it.
+    if present and last and dict(last.readers).keys() == {present.public, office_key}:
+        return present, present
+    (path := store.folder / NEXT_KEY).unlink(missing_ok=True)
+    new_key(path, None)
+    return unlock(path), present
 
 
 def _read_recovery(folder: Path, last: Head | None) -> tuple[bytes, bytes]:
