@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from functools import cache
 from http import HTTPStatus
 from urllib.parse import unquote, urlsplit
 
@@ -25,6 +26,8 @@ _FULL = Message("The target is full. Free some space there.")
 _MISSING = Message("The server has no such folder. Check the address.")
 _REASONS = {401: _LOGIN, 403: _LOGIN, 404: _MISSING, 405: _NO_WEBDAV, 409: _MISSING}
 _REASONS |= {413: _FULL, 501: _NO_WEBDAV, 507: _FULL}
+_get_tls_context = cache(httpx.create_ssl_context)
+"""Loading the trusted certificates takes longer than a small copy, so a process does it once."""
 
 
 class WebDavStorage:
@@ -34,7 +37,7 @@ class WebDavStorage:
         self._target = target
         login = (target.user, target.password) if target.user else None
         # Redirects are not followed, so that the password goes to no other host.
-        self._client = httpx.Client(auth=login, timeout=types.TIMEOUT_S)
+        self._client = httpx.Client(auth=login, timeout=types.TIMEOUT_S, verify=_get_tls_context())
 
     def list_names(self, folder: str) -> list[str] | None:
         """Return the names in a folder, or None if there is no such folder."""
