@@ -136,7 +136,9 @@ class TargetStore:
         self.stored = set()
         for folder in (f"{self._name}/parts/{shard}" for shard in _SHARDS):
             if (names := self._storage.list_names(folder)) is None:
-                self.create()
+                # The community's own folder is not created, in case its disk was just unplugged.
+                self._storage.make_folder(f"{self._name}/parts")
+                self._storage.make_folder(folder)
             self.stored.update(filter(_PART.fullmatch, names or ()))
 
     def verify_parts(self, names: Collection[str]) -> None:

@@ -121,4 +121,9 @@ def list_overdue(
 
 def path_of(office: Office, reminder: Reminder) -> Path:
     """Return the file of a reminder's letter."""
-    return office.folder / FOLDER / f"reminder-{reminder.id:04}.pdf"
+    return office.folder / name_letter(reminder)
+
+
+def name_letter(reminder: Reminder) -> str:
+    """Return the path of a reminder's letter within the community's folder."""
+    return f"{FOLDER}/reminder-{reminder.id:04}.pdf"

@@ -91,10 +91,16 @@ def list_parts(read_part: Callable[[bytes], bytes | None], roots: Iterable[bytes
     level = set(roots)
     parts = set(level)
     for _ in range(2):  # Generations share most pages, and each is read only once.
-        contents = filter(None, map(read_part, level))
-        level = {child for data in contents for child in decode(Part, data).children}
+        level = {child for part in level for child in _list_children(read_part(part))}
         parts |= level
     return {part.hex() for part in parts}
+
+
+def _list_children(data: bytes | None) -> list[bytes]:
+    try:
+        return decode(Part, data or b"").children
+    except CodecError:  # An office that signs a malformed index must not stop the expiry.
+        return []
 
 
 class CopyStore:
@@ -113,10 +119,10 @@ class CopyStore:
         heads = filter(None, map(self._read_head, paths))
         return list({signed.signature: signed for signed in heads}.values())
 
-    def keep_generation(self, signed: SignedHead, replaced_on: date) -> None:
-        """Keep a head for `GENERATION_DAYS`, unless that day has its generation already."""
-        path = self.folder / GENERATIONS / replaced_on.isoformat()
-        if not path.exists():
+    def keep_generation(self, signed: SignedHead, replaced_on: date, suffix: str = "") -> None:
+        """Keep a head for `GENERATION_DAYS`, unless that day has one with this suffix already."""
+        path = self.folder / GENERATIONS / f"{replaced_on}{suffix}"
+        if self._read_head(path) is None:  # A head from before a move is of no use any more.
             path.parent.mkdir(parents=True, exist_ok=True)
             write_atomically(path, encode(signed), OWNER_ONLY)
 
@@ -130,7 +136,7 @@ class CopyStore:
         days = []
         for path in (self.folder / GENERATIONS).glob("[!.]*"):
             with suppress(ValueError):
-                days.append((date.fromisoformat(path.name), path))
+                days.append((date.fromisoformat(path.name[:10]), path))
         return sorted(days)
 
     def _read_head(self, path: Path) -> SignedHead | None:
@@ -223,6 +229,8 @@ class CopyStore:
         sync_folder(self.folder / PARTS)
         if (last := self.read_head()) is not None and last != signed:
             self.keep_generation(last, read_today())
+            if last.head.epoch != signed.head.epoch:  # A takeover may have fallen back behind it.
+                self.keep_generation(last, read_today(), "-discarded")
         write_atomically(self.folder / HEAD, encode(signed), OWNER_ONLY)
         self.sweep()
 

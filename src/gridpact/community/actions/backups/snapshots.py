@@ -20,13 +20,16 @@ from gridpact.community.actions.backups.records import (
 )
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.consistency import is_ledger_outdated
+from gridpact.community.database.reminders import select_reminders
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.ledger_cache import LedgerCache
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.held_files import HELD
 from gridpact.community.settings import PROFILE_FILE
 from gridpact.community.views.office_copy import is_outgoing
-from gridpact.core.errors import InputError, StoreError
+from gridpact.community.views.reminders import FOLDER as REMINDERS
+from gridpact.community.views.reminders import name_letter
+from gridpact.core.errors import GridpactError, InputError, StoreError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import genesis_from_json
 from gridpact.node.duty_key import DUTY_KEY
@@ -34,6 +37,7 @@ from gridpact.node.office_copy.encryption import CopyWriter, Reference
 from gridpact.node.office_copy.status import read_revision
 from gridpact.node.office_copy.store import DAMAGE, CopyStore, LastCopyNote
 from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.predecessors import PREDECESSORS
 from gridpact.node.storage.store import DATABASE as LEDGER_DATABASE
 from gridpact.node.storage.store import GENESIS, LedgerStore
 
@@ -43,6 +47,8 @@ COUPLED = frozenset((DATABASE, REVISION, _LEDGER))
 """The files whose earlier version would contradict the others, so that no copy can be made."""
 _SETTINGS = (SETTINGS, PROFILE_FILE)
 _KEYS = (KEY, RECOVERY, DUTY_KEY)
+_UNRECORDED = "unrecorded"
+"""Stamp of a reminder that a killed command has left, and that the next one writes anew."""
 _CORRUPT = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 
 
@@ -122,6 +128,11 @@ def _select_coupled(stamps: dict[str, str]) -> dict[str, str]:
     return {name: stamps[name] for name in stamps if name == DATABASE or not is_database(name)}
 
 
+def _is_genesis(name: str) -> bool:
+    """Return whether a path is the genesis of the ledger, or of a frozen one."""
+    return name.startswith((f"{LEDGER}/", f"{PREDECESSORS}/")) and name.endswith(f"/{GENESIS}")
+
+
 class _Reader(NamedTuple):
     """Checks the changed files of a folder, and adds them to a copy."""
 
@@ -135,22 +146,32 @@ class _Reader(NamedTuple):
         """Add the files that pass their checks, and return the names of the others."""
         changed = [name for name, stamp in stamps.items() if not self.writer.has_file(name, stamp)]
         damaged = {name for name in self.writer.list_earlier() if self._is_lost(name, stamps)}
+        unrecorded = self._list_unrecorded(changed)
         for name in changed:
+            stamp = _UNRECORDED if name in unrecorded else stamps[name]
             # Only the partners' copy has a reader who must not see logins.
             is_office_only = self.is_included is is_record and name in OFFICE_ONLY
             try:
                 with self._open(name) as file:
-                    self.writer.add_file(name, stamps[name], file, is_office_only=is_office_only)
+                    self.writer.add_file(name, stamp, file, is_office_only=is_office_only)
             except _DamageError:
                 damaged.add(name)
         if {*COUPLED, _GENESIS}.isdisjoint(damaged):
-            damaged.update(self._list_contradictions(changed))
+            deleted = [name for name in self.writer.list_earlier() if name not in stamps]
+            damaged.update(self._list_contradictions(changed + deleted))
         for name in damaged:
             self.writer.keep_earlier(name)  # Otherwise a further attempt would not check it again.
         return sorted(damaged)
 
+    def _list_unrecorded(self, names: list[str]) -> set[str]:
+        """Return the reminders among these files that the database does not have."""
+        if letters := {name for name in names if name.startswith(f"{REMINDERS}/")}:
+            with suppress(GridpactError), read_database(self.folder) as db:
+                return letters.difference(map(name_letter, select_reminders(db)))
+        return set()
+
     def _list_contradictions(self, changed: list[str]) -> list[str]:
-        """Return the changed files with which the folder would not open."""
+        """Return the changed or deleted files with which the folder would not open."""
         if _LEDGER in changed:
             with closing(LedgerStore.open(self.folder / LEDGER, writable=False)) as ledger:
                 if is_ledger_outdated(self.folder, ledger):
@@ -168,11 +189,14 @@ class _Reader(NamedTuple):
         """Return whether a file of the last copy is missing, although nothing ever deletes it."""
         if name in stamps:
             return False
-        if name in COUPLED or name in {SETTINGS, KEY, RECOVERY, _GENESIS}:
+        if name in COUPLED or name in {SETTINGS, KEY, RECOVERY} or _is_genesis(name):
             return True
         # People move SEPA files away after the upload, and the database has their payments.
-        is_letter = is_outgoing(name) and name.endswith(".pdf")
+        is_letter = self._is_issued(name) and name.endswith(".pdf")
         return not self.is_decided and (is_letter or is_database(name) or name == DUTY_KEY)
+
+    def _is_issued(self, name: str) -> bool:
+        return is_outgoing(name) and not self.writer.has_file(name, _UNRECORDED)
 
     @contextmanager
     def _open(self, name: str) -> Iterator[IO[bytes]]:
@@ -194,11 +218,11 @@ class _Reader(NamedTuple):
             yield file
 
     def _check(self, name: str, file: IO[bytes]) -> None:
-        if is_outgoing(name) and not self.is_decided:
+        if self._is_issued(name) and not self.is_decided:
             versions = name, name + HELD
             if any(self.writer.has_changed(version, file) for version in versions):
                 raise _DamageError
-        elif name == _GENESIS:
+        elif _is_genesis(name):
             genesis_from_json(file.read(), name, "")
         elif name in _KEYS or (
             name.endswith(".json") and is_record(name) and not name.startswith("inbox/")
@@ -220,8 +244,11 @@ class _Reader(NamedTuple):
         ):
             try:
                 copy.execute("PRAGMA synchronous = OFF")  # It is deleted in a moment.
+                copy.execute("PRAGMA cache_size = -65536")  # KiB; the check jumps about in indexes.
                 original.backup(copy)
-                if copy.execute("PRAGMA integrity_check(1)").fetchone()[0] != "ok":
+                # A restore makes both checks, and would reject every later generation.
+                is_intact = copy.execute("PRAGMA integrity_check(1)").fetchone()[0] == "ok"
+                if not is_intact or copy.execute("PRAGMA foreign_key_check").fetchone():
                     raise _DamageError
             except sqlite3.DatabaseError as error:
                 if error.sqlite_errorcode & 0xFF in _CORRUPT:

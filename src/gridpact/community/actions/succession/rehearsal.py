@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.creation import require_empty
 from gridpact.community.office import LEDGER
+from gridpact.community.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.views.anchoring import ANCHORING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_durably, written_aside
@@ -42,8 +43,8 @@ def make_copy(folder: Path, copy: Path) -> None:
     require_empty(copy)
 
     def list_skipped(parent: str, names: list[str]) -> list[str]:
-        # A rehearsal must not anchor in the real community's name.
-        own = (LEDGER, ANCHORING) if parent == str(folder) else ()
+        # A rehearsal must not anchor in the real community's name, or replace its copy.
+        own = (LEDGER, ANCHORING, TARGET_COPY) if parent == str(folder) else ()
         return [n for n in names if n.startswith(".") or n.endswith(".sock") or n in own]
 
     with written_aside(copy) as aside:
