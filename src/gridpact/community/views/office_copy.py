@@ -103,10 +103,11 @@ def is_outgoing(name: str) -> bool:
 def identify_file(folder: Path, path: Path) -> str:
     """Return a text that differs for a later file of the same name."""
     try:
-        status = locate_file(path).stat()
+        status = (path if path.suffix == ".pdf" else locate_file(path)).stat()
     except FileNotFoundError:  # An action has just given the file its final name.
         status = path.stat()
-    return f"{path.relative_to(folder).as_posix()} {status.st_size} {status.st_mtime_ns}"
+    name = "/".join(path.parts[len(folder.parts) :])  # `relative_to` is slow for 12,000 files.
+    return f"{name} {status.st_size} {status.st_mtime_ns}"
 
 
 def list_held_back(folder: Path, paths: Iterable[Path] | None = None) -> list[Path]:
