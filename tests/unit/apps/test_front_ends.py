@@ -53,7 +53,7 @@ from gridpact.community.actions.differences import AnswerDifferences
 from gridpact.community.actions.eda import SendEdaRequest
 from gridpact.community.actions.elections import CastVote
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
-from gridpact.community.actions.office_copy import ReleaseFiles, ReplaceCopy
+from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles, ReplaceCopy
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
 from gridpact.community.actions.timeline import SetFirstDay
@@ -675,6 +675,7 @@ def test_all_front_ends_give_equal_findings_and_records(
     others = set().union(*(kinds for name, kinds in OF_ONE_MODE.items() if name != mode))
     others |= front_end_steps.RUN_ACTIONS  # The next test requires exactly these.
     others |= {ReleaseFiles, ReplaceCopy}  # These need partners; see test_partner_copy.py.
+    others |= {ChooseTarget}  # Each front end has its own place; see cli/office/test_copy.py.
     others |= {LeaveAsItIs}  # test_questions.py answers a question in every front end.
     others |= {CastVote}  # This needs five validators; see test_member_votes.py.
     earlier, results = len(select_requests(original)), []

@@ -186,7 +186,13 @@ _COMMUNITY = Group(
             ),
         },
         "Backups and recovery": {
-            "backup": Command("office.backup:backup", "Back up the folder, and verify the copy."),
+            "copy": Command(
+                "office.office_copy:copy", "Keep an encrypted copy on another disk or a server."
+            ),
+            "backup": Command("office.backup:backup", "Back up the folder, and verify the backup."),
+            "restore": Command(
+                "office.restore:restore", "Restore a community from its copy or a backup."
+            ),
             "recover": Command(
                 "office.unrecorded:recover", "After a restore: get back the documents issued since."
             ),
@@ -248,14 +254,11 @@ _COMMUNITY = Group(
             "approve": Command(
                 "office.keys:approve", "Approve the key that the office announced for a member."
             ),
-            "copy": Command(
-                "office.office_copy:copy", "Check the validators' copy of the office's records."
-            ),
             "deputy": Command(
                 "office.takeover:deputy", "Create the key that lets your validator take over."
             ),
             "takeover": Command(
-                "office.takeover:takeover", "Make your validator the office, from that copy."
+                "office.takeover:takeover", "Make your validator the office, from its copy."
             ),
         },
     },

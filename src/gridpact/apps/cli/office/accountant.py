@@ -33,6 +33,7 @@ def export(
 
     Example: `gridpact community accountant export sonnfeld bmd 2026`
     """
+    from gridpact.community.actions.backups.copier import secure_export
     from gridpact.community.views.books.accountant.export import export_bookings
     from gridpact.community.views.books.records import read_records
     from gridpact.core.files import OWNER_ONLY, write_atomically
@@ -40,6 +41,7 @@ def export(
 
     office = open_office(folder)
     file = export_bookings(office, read_records(office), program, period)
+    secure_export(folder)
     with replace_output(out, file.name) as aside:  # The files of other periods stay.
         write_atomically(aside / file.name, file.content, OWNER_ONLY)
     path = out / file.name

@@ -8,9 +8,11 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase
+from gridpact.apps.cli.office.final_copy import copy_afterwards
 
 
 def advance(
+    command: typer.Context,
     folder: Folder,
     until: Annotated[
         datetime,
@@ -28,5 +30,6 @@ def advance(
     """
     from gridpact.apps.cli.validators.duties import advance_rehearsal
 
+    command.with_resource(copy_afterwards(folder))
     for line in advance_rehearsal(folder, until, passphrase_file):
         typer.echo(line)

@@ -9,6 +9,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder
+from gridpact.apps.cli.office.final_copy import copy_afterwards
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
@@ -28,17 +29,17 @@ def backup(
     ] = False,
     as_json: Json = False,
 ) -> None:
-    """Back up a community's folder and verify the copy.
+    """Back up a community's folder and verify the backup.
 
-    Other commands and `gridpact serve` may keep running. To restore a backup, stop `gridpact serve`
-    and replace the folder with the copy. It issues no documents or SEPA files until you run
-    `confirm-restore`.
+    Other commands and `gridpact serve` may keep running. `restore` brings a backup back. It lacks
+    everything after its time, so also keep a current copy with `copy --to`.
 
     Example: `gridpact community backup sonnfeld /media/usb`
     """
     from gridpact.community.actions.backups.folders import back_up, thin_out
 
     output = JsonOutput(command, as_json)
+    command.with_resource(copy_afterwards(folder))  # The folder records its last backup.
     with progress_bar("backing up", quiet=as_json):
         copy, height = back_up(folder, target, datetime.now().astimezone())
     typer.echo(f"{copy}: verified, with a ledger of {height} blocks")
@@ -94,6 +95,7 @@ def confirm_restore(
 
 
 def rebuild(
+    command: typer.Context,
     folder: Folder,
     period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
     day: Annotated[
@@ -108,6 +110,7 @@ def rebuild(
     from gridpact.community.actions.issuance.rebuild import rebuild_period
     from gridpact.community.office import command_line
 
+    command.with_resource(copy_afterwards(folder))
     with progress_bar("rebuilding"):
         path = rebuild_period(folder, period, day.date())
     typer.echo(f"wrote {path}; `{command_line('close', folder, period)}` writes missing PDFs")

@@ -52,6 +52,7 @@ def books(
     cash, result = compute_cash_report(office, records, year), compute_result(records, year)
     files = []
     if out:
+        _secure_export(folder)
         with progress_bar("exporting", quiet=as_json) as show:
             files = export_year(office, records, year, out, clock.today(office), show)
     if as_json:
@@ -88,6 +89,7 @@ def account(
     statement = compute_account_statements(records, year)[records.find_member(member)]
     letter = compose_account_statement(records, MoneyView(office), statement, clock.today(office))
     if pdf:
+        _secure_export(folder)
         write_atomically(pdf, write_pdf(office, letter), OWNER_ONLY)
     if as_json:
         print_records(records, **asdict(statement))
@@ -170,6 +172,8 @@ def sales(
     if runner:
         runner.run(MarkForSellers(paid or (), unpaid or ()))
         statements = compute_sales_statements(office, period, seller)
+    if out and statements:
+        _secure_export(folder)
     for index, statement in enumerate(statements):
         party = records.parties[statement.seller]
         letter = compose_sales_statement(settings, statement, party, today)
@@ -191,6 +195,12 @@ def sales(
         typer.echo(f"No invoice was issued in a seller's name for {period}.")
     elif out:
         typer.echo(f"\nWrote {2 * len(statements)} files to {out}.")
+
+
+def _secure_export(folder: Path) -> None:
+    from gridpact.community.actions.backups.copier import secure_export  # slow to import
+
+    secure_export(folder)
 
 
 def print_records(records: Records, **values: object) -> None:

@@ -9,9 +9,14 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.office.final_copy import copy_afterwards
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from contextlib import AbstractContextManager
+
+    from gridpact.community.findings import Finding
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -57,16 +62,31 @@ DRY_RUN = "a dry run: nothing is written"
 
 
 def open_office(
-    folder: Path, command: typer.Context | None = None, *, may_lack_members: bool = False
+    folder: Path,
+    command: typer.Context | None = None,
+    *,
+    may_lack_members: bool = False,
+    reported: Sequence[Finding] = (),
 ) -> Office:
-    """Read a community, and lock it until `command` has ended."""
-    from gridpact.community.folder_lock import lock_folder
+    """Read a community. With a `command`, lock it until that has ended, and then copy it.
+
+    Args:
+        reported: as for `copy_afterwards`.
+    """
     from gridpact.community.office import SETTINGS, Office
 
     if command is not None and (folder / SETTINGS).is_file():
-        waiting = "waiting for another program that is changing this community"
-        command.with_resource(lock_folder(folder, lambda: typer.echo(waiting, err=True)))
+        command.with_resource(copy_afterwards(folder, reported))
+        command.with_resource(lock_office(folder))
     return Office.open(folder, may_lack_members=may_lack_members)
+
+
+def lock_office(folder: Path) -> AbstractContextManager[None]:
+    """Return the lock of a community's folder, which says so if it has to wait."""
+    from gridpact.community.folder_lock import lock_folder
+
+    waiting = "waiting for another program that is changing this community"
+    return lock_folder(folder, lambda: typer.echo(waiting, err=True))
 
 
 def open_key(office: Office, passphrase_file: Path | None) -> SigningKey:

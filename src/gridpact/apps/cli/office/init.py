@@ -140,6 +140,9 @@ def init(
         scheme = start_scheme(folder, allowances)
         for line in (*options.describe_market(genesis), *scheme, *validators, *nodes):
             typer.echo(line)
+    if rehearsal is None:
+        choose = command_line("copy", folder, "--to", "ADDRESS")
+        typer.echo(f"keep an encrypted copy on another disk or a WebDAV server: `{choose}`")
     typer.echo(
         f"{folder}: edit {folder / SETTINGS}, then `{command_line('members', folder, 'FILE')}`"
     )

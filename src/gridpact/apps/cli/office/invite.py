@@ -8,8 +8,11 @@ from typing import Annotated, Literal
 
 import typer
 
+from gridpact.apps.cli.office.final_copy import copy_afterwards
+
 
 def invite(
+    command: typer.Context,
     folder: Annotated[Path, typer.Argument(help="Folder of the community, or of a validator.")],
     name: Annotated[
         str,
@@ -63,6 +66,7 @@ def invite(
     if beside_validator and role == "cash-auditor":
         text = "a validator's folder has no books; invite a cash auditor in the office's folder"
         raise InputError([Problem("--role", text)])
+    command.with_resource(copy_afterwards(folder))
     with closing(open_accounts(folder)) as accounts:
         rights, now_s = Role.OPERATOR if role == "office" else Role(role), int(time.time())
         if beside_validator:

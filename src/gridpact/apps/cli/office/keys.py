@@ -106,6 +106,29 @@ def _replace_office_key(
         "A running node or web app continues, but needs the new passphrase at its next start."
     )
     typer.echo("Make a new backup, because earlier ones have the old key.")
+    _warn_of_old_code(folder)
+
+
+def _warn_of_old_code(folder: Path) -> None:
+    """Say which generations on the target the new recovery code does not open."""
+    from gridpact.community.actions.backups.target_copier import update_target
+    from gridpact.community.office import command_line
+    from gridpact.community.targets.local_state import read_target_status
+    from gridpact.community.views.office_copy import read_partner_status
+    from gridpact.node.office_copy.store import GENERATION_DAYS
+
+    if read_partner_status(folder) is not None:  # The replacement has waited only for the partners.
+        update_target(folder)
+    if (status := read_target_status(folder)) is None or status.head is None:
+        return
+    if status.state != "current":
+        typer.echo(
+            f"! So far, only the old recovery code opens the copy at {status.target}. Keep both "
+            f"codes, and run `{command_line('copy', folder)}` as soon as the target works."
+        )
+    typer.echo(
+        f"The copy's earlier generations need the old code, and expire in {GENERATION_DAYS} days."
+    )
 
 
 def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -> None:

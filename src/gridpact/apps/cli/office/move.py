@@ -16,9 +16,11 @@ from gridpact.apps.cli.office.commands import (
     DryRun,
     Folder,
     Passphrase,
+    lock_office,
     open_office,
     unlock_office_key,
 )
+from gridpact.apps.cli.office.final_copy import copy_afterwards
 from gridpact.apps.cli.output import progress_bar
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
@@ -132,7 +134,6 @@ def _continue(
     command: typer.Context, folder: Path, passphrase_file: Path | None, *, dry_run: bool
 ) -> None:
     from gridpact.community.actions.succession.move import read_options, replace_validators
-    from gridpact.community.folder_lock import lock_folder
     from gridpact.community.office import command_line
 
     begun, choices = read_options(folder), _list_choices(command)
@@ -167,7 +168,8 @@ def _continue(
     if dry_run:
         typer.echo(DRY_RUN)
         return
-    command.with_resource(lock_folder(folder))
+    command.with_resource(copy_afterwards(folder))
+    command.with_resource(lock_office(folder))
     key = unlock_office_key(folder, passphrase_file)
     if consortium is not None:
         genesis = replace_validators(folder, consortium, begun)

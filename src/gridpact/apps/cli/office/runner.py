@@ -54,7 +54,10 @@ class Runner:
         # Registered before the lock is taken, so that it runs after the lock is released.
         self._has_applied = False
         command.call_on_close(self._anchor_changes)
-        office = self.office = open_office(folder, command, may_lack_members=may_lack_members)
+        self.findings: list[Finding] = []
+        office = self.office = open_office(
+            folder, command, may_lack_members=may_lack_members, reported=self.findings
+        )
         self.session = Session(
             office,
             clock.today(office),
@@ -62,7 +65,6 @@ class Runner:
             lambda: open_key(office, passphrase_file),
             read_mail_password=lambda: read_mail_password(None),
         )
-        self.findings: list[Finding] = []
         self._name, self._quiet, self._strict = command.info_name or "", quiet, strict
 
     def _anchor_changes(self) -> None:
@@ -123,19 +125,27 @@ class Runner:
     def _hold_back(
         self, action: Action[Preview, Result], outcome: ActionOutcome[Result]
     ) -> ActionOutcome[Result]:
-        """Keep a command from printing files that no partner holds, unless a person agrees."""
+        """Keep a command from printing files that the copy lacks, unless a person agrees."""
         from gridpact.community.actions import execution
         from gridpact.community.actions.office_copy import ReleaseFiles
         from gridpact.community.findings import build_stop
+        from gridpact.community.office import command_line
         from gridpact.community.views.office_copy import UNCONFIRMED
 
-        others = [finding for finding in outcome.findings if finding.code != UNCONFIRMED]
         held = next((item for item in outcome.findings if item.code == UNCONFIRMED), None)
         if held is None:
             return outcome
+        reasons = [item for item in outcome.findings if item.code == "copy_behind"]
+        others = [
+            item for item in outcome.findings if item.code not in {UNCONFIRMED, "copy_behind"}
+        ]
+        self.report(reasons)  # The answer depends on them.
         if self._strict or not typer.confirm(f"! {held}\nRelease the files anyway?", err=True):
             self.report(others)
-            text = "is done, but its files are held back"
+            release = command_line("copy", self.office.folder, "--release")
+            text = (
+                f"is done, but its files wait until they are copied, or a person runs `{release}`"
+            )
             raise build_stop(UNCONFIRMED, [Problem(self._name, text), Problem("", held.message)])
         request = execution.Request("command", execution.get_system_user())
         execution.perform(ReleaseFiles(), self.session, request)

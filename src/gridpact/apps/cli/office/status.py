@@ -45,6 +45,7 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
 
 
 def _print_state(snapshot: Snapshot) -> None:
+    from gridpact.community.demo_guard import is_demo
     from gridpact.community.mailbox.state import check_mailbox, read_state
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.modes.lookup import get_mode
@@ -61,7 +62,7 @@ def _print_state(snapshot: Snapshot) -> None:
     from gridpact.community.views.checks import check_statements
     from gridpact.community.views.eda import check_points
     from gridpact.community.views.erasure import describe_erasures
-    from gridpact.community.views.office_copy import describe_copy, read_status
+    from gridpact.community.views.office_copy import describe_copy, read_partner_status
     from gridpact.community.views.unrecorded import check_records
     from gridpact.core.text.amounts import counted
     from gridpact.operations.separation import find_exposure
@@ -71,7 +72,7 @@ def _print_state(snapshot: Snapshot) -> None:
     if not read_restore(folder).is_confirmed:
         confirm = command_line("confirm-restore", folder)
         typer.echo(f"! This folder is a backup, and issues nothing until you run `{confirm}`.")
-        if read_status(folder) is not None:
+        if read_partner_status(folder) is not None:
             typer.echo("! The partners' copy is normally newer; see `gridpact manual office-loss`.")
     for finding in check_records(office):
         typer.echo(f"! {finding}")
@@ -98,7 +99,11 @@ def _print_state(snapshot: Snapshot) -> None:
         typer.echo(f"mailbox last read: {f'{fetched:%Y-%m-%d %H:%M}' if fetched else 'never'}")
     for finding in (*check_mailbox(folder, mailbox), *check_points(folder, members)):
         typer.echo(f"! {finding}")
-    for line in (*describe_copy(folder), *describe_held(folder, list_held(folder))):
+    copies = describe_copy(folder)
+    if not (copies or is_demo(folder) or office.is_rehearsal):
+        choose = command_line("copy", folder, "--to", "ADDRESS")
+        copies = [f"no copy in a second place; choose one with `{choose}`"]
+    for line in (*copies, *describe_held(folder, list_held(folder))):
         typer.echo(line)
     for finding in check_anchors(folder, office.settings):
         typer.echo(str(finding) if finding.level == "note" else f"! {finding}")

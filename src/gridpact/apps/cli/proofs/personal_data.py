@@ -140,10 +140,8 @@ def _reject_backup(path: Path) -> Path:
         is_backup = any(path.glob(SETTINGS)) or any(path.glob(f"*/{SETTINGS}"))
     if is_backup:
         text = (
-            "holds a community or its backup, not a ledger snapshot. To restore a backup, stop "
-            "gridpact, move the community's folder away, and copy or unpack the backup in its "
-            "place. Then follow `gridpact manual backups`, up to `gridpact community "
-            "confirm-restore`"
+            "holds a community or its backup, not a ledger snapshot. Restore a backup with "
+            "`gridpact community restore FOLDER BACKUP`; see `gridpact manual backups`"
         )
         raise InputError([Problem(str(path), text)])
     return path
@@ -167,7 +165,7 @@ def restore(
     """Create a ledger from a snapshot, continuing from the snapshot's block.
 
     Without --root, only the snapshot's internal consistency is checked. To restore a community's
-    backup, see `gridpact manual backups` instead.
+    backup, use `gridpact community restore` instead.
 
     Example: `gridpact ledger from-snapshot demo.snapshot out/again --root 5f1c...`
     """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from datetime import datetime
 from pathlib import Path
 
@@ -10,11 +11,15 @@ from gridpact.apps.cli.office.commands import ask, open_key, unlock_office_key
 from gridpact.apps.cli.output import progress_bar
 from gridpact.community.actions.anchoring import anchor_if_due, follow_ledger
 from gridpact.community.actions.backups.copier import follow_records
+from gridpact.community.actions.backups.target_copier import follow_target
 from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import NEXT, unseal_duty_key
 from gridpact.community.agents import office_agents
-from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, node_command
+from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line, node_command
+from gridpact.community.restore import MARK
+from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.node.client.submission import runs_by_itself
@@ -26,9 +31,12 @@ from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.logs import log_as_json
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.node.storage.store import LedgerStore
+from gridpact.operations.duty import Assignment
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work
 from gridpact.operations.service import NodeService, run_until_signal
-from gridpact.operations.view import read_ledger
+from gridpact.operations.view import LedgerView, read_ledger
+
+_log = get_logger(__name__)
 
 
 def build_service(folder: Path, office_key: SigningKey | None) -> NodeService:
@@ -43,7 +51,8 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
     """Run a folder's duties until a signal arrives, beside its validator if it has one.
 
     Raises:
-        InputError: a key cannot be opened, a node runs already, or the clock is stepped.
+        InputError: a node runs already, the clock is stepped, or a key cannot be opened. A
+            validator runs without the office's key, since the others need its vote.
     """
     _check_no_node_runs(folder)
     is_validator = runs_by_itself(folder / LEDGER)
@@ -61,13 +70,28 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         command = node_command(folder, office.genesis)
         text = f"this rehearsal has a stepped clock; advance it with `{command}`"
         raise InputError([Problem(str(folder), text)])
-    key = _open_node_key(folder) if has_office else None
     log_as_json()
+    key = failure = None
+    try:
+        key = _open_node_key(folder) if has_office else None
+    except InputError as error:
+        if not is_validator:
+            raise
+        failure = error
+        _log.error("the validator runs without the office's key", reason=str(error))
+    if has_office and is_validator:
+        _report_settings(folder)
     if key is not None:
         unseal_duty_key(folder, key)
     node_key = NodeKey(folder, key)  # Any validator may become the office while it runs.
-    service = NodeService(folder, *([node_key.list_agents] if is_validator or has_office else []))
-    with follow_ledger(folder):
+
+    def list_agents(view: LedgerView) -> Sequence[Assignment]:
+        if failure is not None and (folder / SETTINGS).is_file() and node_key.refresh() is None:
+            raise InputError(list(failure.problems))  # Monitoring shows it as overdue work.
+        return node_key.list_agents(view)
+
+    service = NodeService(folder, *([list_agents] if is_validator or has_office else []))
+    with follow_ledger(folder), follow_target(folder):
         if is_validator:
             with service.in_background(), follow_records(folder, node_key.refresh):
                 asyncio.run(serve_home(folder, service.list_overdue, metrics))
@@ -75,7 +99,18 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
             asyncio.run(run_until_signal(service.run_forever()))
 
 
+def _report_settings(folder: Path) -> None:
+    try:
+        read_settings(folder / SETTINGS)
+    except InputError as error:
+        _log.error("the office's settings are invalid", reason=str(error))
+
+
 def _open_node_key(folder: Path) -> SigningKey:
+    if not (folder / KEY).exists() and (folder / MARK).exists():
+        command = command_line("takeover", folder)
+        text = f"is missing; if a takeover was interrupted, repeat `{command}`"
+        raise InputError([Problem(str(folder / KEY), text)])
     # An interrupted replacement of the key cannot be finished without the validator.
     if (folder / NEXT).exists():
         return unlock_with(folder / KEY, prompt=ask)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.office.final_copy import copy_afterwards
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
@@ -135,7 +136,9 @@ def new(
         expiry=expires,
         reason=reason,
     )
-    print_proposals([submit_proposal(folder, open_duty_key(folder, key), draft)], as_json=as_json)
+    with copy_afterwards(folder):
+        summary = submit_proposal(folder, open_duty_key(folder, key), draft)
+    print_proposals([summary], as_json=as_json)
 
 
 @proposal.command("list")
@@ -174,7 +177,8 @@ def approve(folder: Folder, number: Number, key: Key = None, as_json: Json = Fal
     """
     from gridpact.community.actions.voting import cast_vote
 
-    summary = cast_vote(folder, open_duty_key(folder, key), number, approves=True)
+    with copy_afterwards(folder):
+        summary = cast_vote(folder, open_duty_key(folder, key), number, approves=True)
     print_proposals([summary], as_json=as_json)
 
 
@@ -186,7 +190,8 @@ def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = Fals
     """
     from gridpact.community.actions.voting import cast_vote
 
-    summary = cast_vote(folder, open_duty_key(folder, key), number, approves=False)
+    with copy_afterwards(folder):
+        summary = cast_vote(folder, open_duty_key(folder, key), number, approves=False)
     print_proposals([summary], as_json=as_json)
 
 
