@@ -38,7 +38,6 @@ ARGUMENTS = {
     "Finding": (0, 1, 2),
     "list_findings": (0, 1, 2),
     "build_stop": (0, None, 1),
-    "_build_stop": (1, None, 2),
     "Problem": (2, None, 1),
 }
 """The positions of the code, the level and the message. Without a level, the check stops."""

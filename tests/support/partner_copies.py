@@ -2,6 +2,7 @@
 
 import shutil
 import time
+from datetime import timedelta
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -10,12 +11,12 @@ from tests.support.copy_exchange import exchange_copies
 from tests.support.sepa_office import configure
 from tests.support.trading_community import admit, day, init, run
 
-from gridpact.community.actions.backups import copier, takeover
+from gridpact.community.actions.backups import copier, newest_copy
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.office import KEY, LEDGER, OFFICE, Office
 from gridpact.community.views import office_copy
 from gridpact.node.candidacy import CANDIDATE
-from gridpact.node.office_copy import status
+from gridpact.node.office_copy import status, store
 from gridpact.operations.view import read_ledger
 
 NAMES = {"operator": "c"} | {f"validator-{n}": f"c-validators/validator-{n}" for n in (2, 3, 4)}
@@ -50,9 +51,10 @@ class Partners:
             (folder / LEDGER).symlink_to(self._ledger)
         monkeypatch.setattr(status, "NODE", CANDIDATE)
         monkeypatch.setattr(office_copy, "runs_by_itself", lambda _: True)
-        self._waited_s = 0
+        self._waited_s, self._today = 0, store.read_today()
+        monkeypatch.setattr(store, "read_today", lambda: self._today)
         clock = SimpleNamespace(time=time.time, monotonic=lambda: self._waited_s, sleep=self._wait)
-        for module in (copier, takeover):
+        for module in (copier, newest_copy):
             monkeypatch.setattr(module, "is_listening", lambda _: True)
             monkeypatch.setattr(module, "time", clock)
         self.exchange()
@@ -67,6 +69,11 @@ class Partners:
             if name not in self.offline and folder.exists()
         }
         return exchange_copies(stores, office, height)
+
+    def pass_days(self, count):
+        """Advance the calendar by which generations are kept, and let the validators see that."""
+        self._today += timedelta(count)
+        self.exchange()
 
     def adopt(self, *options):
         """Let the three partners adopt a proposal."""

@@ -8,7 +8,7 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.backups.takeover import DEPUTY_KEY
+from gridpact.community.actions.backups.takeover_keys import DEPUTY_KEY
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.voting import cast_vote, submit_proposal

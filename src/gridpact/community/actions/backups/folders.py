@@ -153,12 +153,18 @@ def _copy(folder: Path, copy: Path) -> int:
 
 
 def check_copy(copy: Path) -> Office:
+    """Run `check_records`, and check the frozen ledgers; raise InputError if that fails."""
+    office = check_records(copy)
+    _require_predecessors(office)
+    return office
+
+
+def check_records(copy: Path) -> Office:
     """Check a copy's databases and open it as a command would; raise InputError if that fails."""
     for path in sorted(copy.rglob(f"*{DATABASE}")):
         if is_database(path.relative_to(copy).as_posix()):
             _check_database(path)
     office = Office.open(copy)
-    _require_predecessors(office)
     for path in copy.glob(f"{DOCUMENTS}/*/{SENT}"):
         read_list(path, DeliveryRecord)
     return office

@@ -18,6 +18,7 @@ from gridpact.community.actions.backups.archives import unpack_archive
 from gridpact.community.actions.backups.copier import rename_free_files
 from gridpact.community.actions.backups.extraction import write_files
 from gridpact.community.actions.backups.folders import check_copy
+from gridpact.community.actions.backups.generations import report_damage, unpack_first_good
 from gridpact.community.actions.backups.records import is_kept
 from gridpact.community.actions.backups.target_copier import Basis, attach_target, update_target
 from gridpact.community.actions.execution import log_event
@@ -42,7 +43,7 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, temporary_folder
 from gridpact.core.text.translation import Message
 from gridpact.node.client.submission import runs_by_itself
-from gridpact.node.office_copy.encryption import DamagedCopyError, read_copy
+from gridpact.node.office_copy.encryption import read_copy
 from gridpact.node.office_copy.heads import Head, SignedHead
 from gridpact.node.signer.keyfile import SigningKey, public_key
 
@@ -292,43 +293,19 @@ def _unpack_first_good(
     remote: TargetStore, heads: list[Head], key: SigningKey, restoration: Restoration
 ) -> tuple[Head | None, list[Message]]:
     """Return the generation that was unpacked, and the reason for each that was skipped."""
-    staging, failures = restoration.staging, []
-    for head in heads:
-        try:
-            write_files(read_copy(remote, head, key), staging, is_kept)
-            _check(staging)
-        except (DamagedCopyError, InputError) as error:
-            reason: Message | str = str(error)
-            if isinstance(error, DamagedCopyError):
-                reason = Message("A part of it is missing or damaged.")
-            text = Message(
-                "The generation of {time} cannot be restored. {reason}",
-                time=head.made.astimezone(),
-                reason=reason,
-            )
-            failures.append(text)
-            shutil.rmtree(staging)
-            staging.mkdir(0o700)
-        else:
-            return head, failures
-    return None, failures
+
+    def unpack(head: Head) -> None:
+        write_files(read_copy(remote, head, key), restoration.staging, is_kept)
+        _check(restoration.staging)
+
+    return unpack_first_good(heads, restoration.staging, unpack)
 
 
 def _check(staging: Path) -> None:
     """Raise InputError unless unpacked records are intact, and can be opened as a community."""
-    try:
+    with report_damage(staging):
         check_copy(staging)
         public_key(staging / KEY)
-    except InputError as error:
-        problems = [
-            Problem(
-                item.where.replace(f"{staging}/", "").replace(str(staging), ""), item.message_source
-            )
-            for item in error.problems
-        ]
-        raise build_stop("copy_damaged", problems) from error
-    except StoreError as error:
-        raise build_stop("copy_damaged", [Problem("", str(error))]) from error
 
 
 def _describe(restoration: Restoration) -> Office:

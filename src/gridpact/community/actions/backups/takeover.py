@@ -1,59 +1,59 @@
-"""The deputy's key, and the takeover of the office from the partners' copy.
+"""The takeover of the office from the partners' copy.
 
-Every step of a takeover can be repeated, because the copy is replaced only by the last one.
+Nothing is installed before a generation has passed its checks. Every later step can be repeated,
+because the copy is replaced only by the last one.
 """
 
 from __future__ import annotations
 
-import shlex
 import shutil
-import time
-from collections.abc import Iterator
 from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
 from gridpact.community.actions.backups.copier import secure_records, update_copy
-from gridpact.community.actions.backups.extraction import write_files
-from gridpact.community.actions.backups.records import OFFICE_ONLY, SHARED, is_record
+from gridpact.community.actions.backups.partner_generations import (
+    FindReader,
+    Generation,
+    unpack_copy,
+)
+from gridpact.community.actions.backups.records import OFFICE_ONLY, SHARED
+from gridpact.community.actions.backups.takeover_keys import (
+    NEW_KEY,
+    create_next_key,
+    require_key_file,
+)
+from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.execution import log_event
-from gridpact.community.actions.office_key import new_code, open_recovery_file
+from gridpact.community.actions.office_key import new_code
 from gridpact.community.agents import may_sign_for
-from gridpact.community.creation import require_empty
-from gridpact.community.findings import Finding, Level, build_stop, list_findings
+from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.mail_password import reseal_mail_password
 from gridpact.community.membership.directory import read_people, with_new_key, write_people
 from gridpact.community.membership.keys import is_key_pending, key_changes
-from gridpact.community.office import KEY, LEDGER, OFFICE, SETTINGS, Office, Task, command_line
+from gridpact.community.office import KEY, LEDGER, OFFICE, SETTINGS, Office, Task
 from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, confirm_restore, mark_as_backup
-from gridpact.community.views.office_copy import RETIRED, open_store, read_status
-from gridpact.core.errors import InputError, Problem, StoreError
-from gridpact.core.files import OWNER_ONLY, sync_folder, write_atomically, written_aside
+from gridpact.community.views.office_copy import RETIRED, check_target, open_store
+from gridpact.core.errors import StoreError
+from gridpact.core.files import OWNER_ONLY, sync_folder, write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.ledger.policy.office import get_deputy
-from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Barrier, Kind, RotateKey
-from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started
-from gridpact.node.client.submission import send, wait_until_current
+from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, TransactionRequest
-from gridpact.node.office_copy.encryption import read_copy
 from gridpact.node.office_copy.heads import Head
-from gridpact.node.office_copy.store import CopyStore
-from gridpact.node.rpc import rpc_socket_path
-from gridpact.node.rpc.server import is_listening
-from gridpact.node.signer.keyfile import SigningKey, new_key, public_key, unlock
+from gridpact.node.signer.keyfile import SigningKey, unlock
 from gridpact.operations.view import read_ledger
 
-DEPUTY_KEY = "deputy-key.json"
-NEW_KEY = "takeover-key.json"
-"""The office's next key during a recovery, until the records are in place."""
 STAGING = ".takeover"
-WAIT_S = 30.0
 _INCOMPLETE = (
     "The office has written to the ledger since this copy was made. Check its last changes with "
     "`community unrecorded` and `community history`."
+)
+_OLDER = (
+    "These records are an earlier generation, and lack the office's later changes. Repeat those, "
+    "and ask the bank which SEPA files it has before you write another."
 )
 
 
@@ -68,166 +68,44 @@ class Takeover(NamedTuple):
     retired: Path | None
     """The folder with the records that the validator's folder had before."""
     findings: list[Finding]
-
-
-def require_validator(folder: Path) -> None:
-    """Raise InputError unless a folder is that of a community's validator."""
-    if not (folder / CANDIDATE).is_file():
-        text = f"has no {CANDIDATE}; name the folder of your validator"
-        raise _build_stop(folder, "validator_missing", text)
-
-
-def create_deputy_key(folder: Path, passphrase: bytes) -> None:
-    """Create the deputy's key in a validator's folder; raise InputError if it has one."""
-    new_key(folder / DEPUTY_KEY, passphrase)
-
-
-def format_nomination(folder: Path) -> str:
-    """Return the value of `proposal new --deputy` that names a folder's validator and key."""
-    return f"{read_candidate(folder / CANDIDATE).name}={public_key(folder / DEPUTY_KEY).hex()}"
-
-
-def find_key_file(folder: Path) -> Path | None:
-    """Return the folder's file with the key that the ledger has for the office, if there is one."""
-    current = _read_office_key(folder)
-    paths = (folder / name for name in (NEW_KEY, DEPUTY_KEY, KEY))
-    return next((path for path in paths if path.is_file() and public_key(path) == current), None)
-
-
-def find_reader_file(folder: Path, head: Head) -> Path:
-    """Return the folder's file with a key that opens a copy, or raise InputError."""
-    for path in (folder / KEY, folder / DEPUTY_KEY):
-        if path.is_file() and public_key(path) in dict(head.readers):
-            return path
-    text = "has no key that opens the copy; add --recover, and enter the office's recovery code"
-    if _is_deputy(folder):
-        text = (
-            "is the deputy, but its copy is not encrypted for its key yet. The office's running "
-            "node does that about a minute after the proposal is enacted, so try again then. If "
-            "the office is lost, add --recover, and enter its recovery code"
-        )
-    raise _build_stop(folder, "copy_locked", text)
-
-
-def _is_deputy(folder: Path) -> bool:
-    with read_ledger(folder / LEDGER) as view:
-        deputy, path = get_deputy(view.genesis, view), folder / DEPUTY_KEY
-    return deputy is not None and path.is_file() and public_key(path) == deputy.public_key
-
-
-def open_with_code(folder: Path, head: Head, code: str) -> SigningKey:
-    """Return the key that made a copy; raise InputError if the recovery code is another."""
-    try:
-        return open_recovery_file(head.recovery_file, code)
-    except InputError as error:
-        text = "this recovery code does not open the copy; only the office's latest code does"
-        raise _build_stop(folder, "copy_locked", text) from error
-
-
-def read_own_copy(folder: Path) -> Head:
-    """Return the head of a folder's copy, or raise InputError."""
-    require_started(folder)
-    if (signed := open_store(folder).read_head()) is None:
-        text = "has no copy of the office's records; its running node fetches one from the others"
-        raise _build_stop(folder, "copy_missing", text)
-    return signed.head
-
-
-def extract_copy(folder: Path, key: SigningKey, target: Path) -> None:
-    """Decrypt a folder's copy into a new folder, which is then no working office."""
-    require_empty(target)
-    store = open_store(folder)
-    with store.lock(), written_aside(target) as aside:
-        aside.chmod(0o700)
-        write_files(read_copy(store, read_own_copy(folder), key), aside, is_record)
-
-
-def wait_for_newest(folder: Path, *, accepts_older: bool = False) -> Head:
-    """Return the newest copy that the validators have, once the folder's node has fetched it.
-
-    Raises:
-        InputError: the node does not run, the folder is the office, or a newer copy may exist.
-    """
-    require_validator(folder)
-    require_started(folder)
-    if not is_listening(rpc_socket_path(folder)):
-        text = f"its node does not run; start it first: gridpact node {shlex.quote(str(folder))}"
-        raise _build_stop(folder, "node_stopped", text)
-    wait_until_current(folder / LEDGER)
-    status = read_status(folder)
-    is_own = status and status.is_office and status.state not in {"diverged", "replaced"}
-    if (
-        status
-        and is_own
-        and status.head
-        and status.head.head.office_key == public_key(folder / KEY)
-    ):
-        command = command_line("key", folder, "--recover")
-        text = f"runs the office already; if its passphrase is lost, run `{command}`"
-        raise _build_stop(folder, "office_present", text)
-    store, deadline = open_store(folder), time.monotonic() + WAIT_S
-    while doubt := next(_list_doubts(folder, store), ""):
-        if time.monotonic() > deadline:
-            if accepts_older:
-                break
-            text = f"{doubt}; try again, or add --accept-older to continue with the copy it has"
-            raise _build_stop(folder, "copy_uncertain", text)
-        time.sleep(0.2)
-    return read_own_copy(folder)
-
-
-def _list_doubts(folder: Path, store: CopyStore) -> Iterator[str]:
-    """Yield the reasons to think that a partner has a newer copy."""
-    peers, own = store.read_peers(), store.read_head()
-    with read_ledger(folder / LEDGER) as view:
-        active = get_seats(view.genesis, view).list_active()
-    silent = sorted({*active} - {*peers.linked, read_candidate(folder / CANDIDATE).name})
-    if peers.is_fetching:
-        yield "is still fetching a newer copy"
-    if len(silent) > 1:  # One of them is the lost office.
-        yield f"has not heard which copies {' and '.join(silent)} hold"
-    for name, position in sorted(peers.held.items()):
-        is_other = own is None or not (own.includes(position) or own.supersedes(position))
-        if name in peers.linked and is_other:
-            yield f"cannot verify the other copy that {name} reports"
+    key: SigningKey
+    """The office's key from now on."""
 
 
 def take_over(
-    folder: Path, reader: SigningKey, passphrase: bytes | None, *, renews_key: bool
+    folder: Path,
+    find_reader: FindReader,
+    passphrase: bytes | None,
+    lost_key: SigningKey | None,
+    *,
+    accepts_older: bool = False,
 ) -> Takeover:
-    """Make a validator's folder the office, with the records of its copy.
+    """Make a validator's folder the office, with the last good generation of its copy.
+
+    Show the new recovery code, and then call `secure_takeover`.
 
     Args:
-        reader: a key that opens the copy.
-        passphrase: that of `find_key_file`, or with `renews_key` a new one.
-        renews_key: whether `reader` is the office's key, which its lost computer has too.
+        passphrase: that of `require_key_file`, or with `lost_key` a new one.
+        lost_key: the office's present key, which is replaced because its lost computer has it too.
+        accepts_older: as for `unpack_copy`.
     Raises:
-        InputError: the folder has no key of the office, or the passphrase is wrong.
-        StoreError: the copy is damaged, or the disk failed.
+        InputError: the folder has no key of the office, the passphrase is wrong, or no generation
+            is good.
+        StoreError: the copy cannot be read, or the disk failed.
     """
     with lock_folder(folder):
-        if renews_key:
-            (folder / NEW_KEY).unlink(missing_ok=True)
-            new_key(key_file := folder / NEW_KEY, passphrase)
-        else:
-            key_file = require_key_file(folder)
-        key, store = unlock(key_file, passphrase), open_store(folder)
-        with store.lock():
-            head = read_own_copy(folder)
-            retired = _install_records(folder, store, head, reader)
-        office = Office.open(folder, may_lack_members=True)
-        party = office.view.party(OFFICE)
-        findings = list_findings(
-            "copy_incomplete",
-            Level.WARNING,
-            [_INCOMPLETE] if party and party.nonce > head.nonce else [],
-        )
-        if renews_key:
+        key_file = folder / NEW_KEY if lost_key else require_key_file(folder)
+        own_key = None if lost_key else unlock(key_file, passphrase)
+        generation, retired = _install_records(folder, find_reader, accepts_older=accepts_older)
+        key = own_key or create_next_key(folder, passphrase)
+        head, office = generation.head, Office.open(folder, may_lack_members=True)
+        findings = [*generation.findings, *_check_complete(office, generation)]
+        if lost_key:
             rotation = Task(Kind.ROTATE_KEY, RotateKey(key.public, 0), None, "the office's new key")
-            office.write([rotation], reader)
+            office.write([rotation], lost_key)
         write_atomically(folder / KEY, key_file.read_bytes(), OWNER_ONLY)
         for account in (office.settings.mail, office.settings.mailbox):
-            reseal_mail_password(folder, account, reader, key.public)
+            reseal_mail_password(folder, account, find_reader(head), key.public)
         renewed = 0 if key.public == head.office_key else _renew_member_keys(office, key)
         code = new_code(folder / KEY, passphrase)
         confirm_restore(office, is_takeover=True)
@@ -235,24 +113,23 @@ def take_over(
         log_event(office, "takeover", Message("Taking over the office"), summary)
         replace_copy(office, key)
         (folder / NEW_KEY).unlink(missing_ok=True)
-        return Takeover(head, code, renewed, retired, findings + secure_records(folder, key))
+        return Takeover(head, code, renewed, retired, findings, key)
 
 
-def require_key_file(folder: Path) -> Path:
-    """Return the result of `find_key_file`, or raise InputError."""
-    if (path := find_key_file(folder)) is None:
-        text = (
-            "does not have the office's key. The deputy first needs an enacted `gridpact validator "
-            "proposal new --hand-over`; the office itself adds --recover, and enters its recovery "
-            "code"
-        )
-        raise _build_stop(folder, "office_not_handed_over", text)
-    return path
+def secure_takeover(folder: Path, takeover: Takeover) -> list[Finding]:
+    """Wait until a partner holds the new office's records, and copy them to the folder's target."""
+    # The target may have what the partners' copy lacks, so a person then decides about it.
+    is_complete = all(finding.code != "copy_incomplete" for finding in takeover.findings)
+    update_target(folder, is_decided=is_complete)
+    return [*secure_records(folder, takeover.key), *check_target(folder)]
 
 
-def is_office_key(folder: Path, key: SigningKey) -> bool:
-    """Return whether the ledger has this key for the office."""
-    return key.public == _read_office_key(folder)
+def _check_complete(office: Office, generation: Generation) -> list[Finding]:
+    party = office.view.party(OFFICE)
+    texts = [] if generation.is_newest else [_OLDER]
+    if party and party.nonce > generation.head.nonce:
+        texts.append(_INCOMPLETE)
+    return list_findings("copy_incomplete", Level.WARNING, texts)
 
 
 def replace_copy(office: Office, key: SigningKey) -> None:
@@ -267,37 +144,41 @@ def replace_copy(office: Office, key: SigningKey) -> None:
         raise StoreError(f"{office.folder}: its records kept changing; repeat the command")
 
 
-def _read_office_key(folder: Path) -> bytes:
-    with read_ledger(folder / LEDGER) as view:
-        party = view.party(OFFICE)
-    return b"" if party is None else party.public_key
-
-
-def _install_records(folder: Path, store: CopyStore, head: Head, key: SigningKey) -> Path | None:
-    """Put the copy's records in place; return the folder that now has the earlier ones."""
+def _install_records(
+    folder: Path, find_reader: FindReader, *, accepts_older: bool
+) -> tuple[Generation, Path | None]:
+    """Put a good generation in place; return it, and the folder that has the earlier records."""
     staging = folder / STAGING
-    shutil.rmtree(staging, ignore_errors=True)
-    staging.mkdir(mode=0o700)
+    shutil.rmtree(staging, ignore_errors=True)  # left by a killed command
     try:
-        write_files(read_copy(store, head, key), staging, is_record)
-        # The copy may lack the office's last moments, so the guards of a restore apply.
-        mark_as_backup(staging, head.made)
-        stop_runs(staging)
-        # A validator keeps its own logins, unless the office's come back.
-        names = [*SHARED, MARK, *(name for name in OFFICE_ONLY if (staging / name).exists())]
-        old = [path for name in names for path in _list_with_journals(folder, name)]
-        retired = None
-        if old:
-            places = (folder / f"{RETIRED}{number}" for number in count(1))
-            retired = next(place for place in places if not place.exists())
-            retired.mkdir(mode=0o700)
-            for path in old:  # The settings go first and come last: without them it is no office.
-                path.rename(retired / path.name)
-        for path in sorted(staging.iterdir(), key=lambda path: path.name == SETTINGS):
-            path.rename(folder / path.name)
-        sync_folder(folder)
+        staging.mkdir(mode=0o700)
+        with open_store(folder).lock():
+            generation = unpack_copy(folder, staging, find_reader, accepts_older=accepts_older)
+            # The copy may lack the office's last moments, so the guards of a restore apply.
+            mark_as_backup(staging, generation.head.made)
+            stop_runs(staging)
+            retired = _retire_records(folder, staging)
+            for path in sorted(staging.iterdir(), key=lambda path: path.name == SETTINGS):
+                path.rename(folder / path.name)
+            sync_folder(folder)
+    except OSError as error:
+        raise StoreError(f"{folder}: {error.strerror}; repeat the command") from error
     finally:
-        shutil.rmtree(staging)
+        shutil.rmtree(staging, ignore_errors=True)
+    return generation, retired
+
+
+def _retire_records(folder: Path, staging: Path) -> Path | None:
+    """Move the folder's own records aside, and return their new place if there are any."""
+    # A validator keeps its own logins, unless the office's come back.
+    names = [*SHARED, MARK, *(name for name in OFFICE_ONLY if (staging / name).exists())]
+    if not (old := [path for name in names for path in _list_with_journals(folder, name)]):
+        return None
+    places = (folder / f"{RETIRED}{number}" for number in count(1))
+    retired = next(place for place in places if not place.exists())
+    retired.mkdir(mode=0o700)
+    for path in old:  # The settings go first and come last: without them it is no office.
+        path.rename(retired / path.name)
     return retired
 
 
@@ -325,7 +206,3 @@ def _renew_member_keys(office: Office, key: SigningKey) -> int:
     write_people(office.folder, people)
     office.write(key_changes(office, people), key)
     return sum(new is not old for new, old in zip(people, before, strict=True))
-
-
-def _build_stop(folder: Path, code: str, text: str) -> InputError:
-    return build_stop(code, [Problem(str(folder), text)])
