@@ -21,7 +21,7 @@ from gridpact.node.rpc.server import is_listening, rpc_socket_path
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.clocks import check_clocks
 from gridpact.operations.doctor.conditions import check_cometbft, check_conditions
-from gridpact.operations.doctor.disk import check_disk
+from gridpact.operations.doctor.disk import check_disk, check_office_files
 from gridpact.operations.doctor.duties import check_duties
 from gridpact.operations.doctor.facts import read_ledger_facts, read_validator_facts
 from gridpact.operations.doctor.findings import Finding
@@ -110,7 +110,7 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
         "clocks": list(check_clocks(ledger, statuses)),
         "ports": network,
         "keys": list(check_keys(folder, validator, ledger)),
-        "disk": list(check_disk(folder, ledger)),
+        "disk": [*check_disk(folder, ledger), *check_office_files(folder)],
         "versions": versions,
     }
     return {area: findings for area, findings in areas.items() if findings}

@@ -1,7 +1,8 @@
-"""Checks of the free disk space against the ledger's size and growth."""
+"""Checks of the free disk space against the ledger's size and growth, and of damaged files."""
 
 from __future__ import annotations
 
+import shlex
 import shutil
 from collections.abc import Iterator
 from contextlib import suppress
@@ -11,6 +12,7 @@ from gridpact.core.files import walk_files
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.node.engine import clock
 from gridpact.node.membership.layout import LEDGER
+from gridpact.node.office_copy.store import CopyStore
 from gridpact.operations.doctor.facts import LedgerFacts
 from gridpact.operations.doctor.findings import Finding
 
@@ -45,6 +47,15 @@ def check_disk(folder: Path, ledger: LedgerFacts | None) -> Iterator[Finding]:
         yield Finding("growth", "ok", message)
     else:
         yield Finding("growth", "error" if days < DAYS_ERROR else "warning", message, _REMEDY)
+
+
+def check_office_files(folder: Path) -> Iterator[Finding]:
+    """Report the office's files that failed their check when they were to go to the partners."""
+    if names := CopyStore(folder, b"").read_damage():
+        files = ", ".join(names[:5]) + (", …" if names[5:] else "")
+        message = f"These files are damaged, changed or missing: {files}."
+        remedy = f"`gridpact community copy {shlex.quote(str(folder))}` shows the remedy."
+        yield Finding("damaged-files", "warning", message, remedy)
 
 
 def _compute_age_days(ledger: LedgerFacts) -> float:

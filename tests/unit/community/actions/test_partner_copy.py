@@ -47,8 +47,9 @@ from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import SlotOrders
 from gridpact.ledger.rules.keys import position_key
 from gridpact.node.membership.known_seats import record_removal
+from gridpact.node.office_copy.encryption import read_copy
 from gridpact.node.office_copy.status import STALE_AFTER_S
-from gridpact.node.office_copy.store import REPLACED
+from gridpact.node.office_copy.store import GENERATION_DAYS, REPLACED
 from gridpact.node.signer.keyfile import unlock, unlock_with
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
@@ -214,7 +215,8 @@ def test_the_copy_follows_a_new_key_and_a_new_deputy(partners, tmp_path):
     assert (former.code, "try again" in former.err) == (2, False)
     before = open_store(partners.third).list_stored()
     code = replace_key(Office.open(office), unlock(office / KEY), b"new")
-    assert not before & open_store(partners.third).list_stored()
+    newest = open_store(partners.third).list_levels(read_status(office).head.head.root)
+    assert not before & {part.hex() for level in newest for part in level}
     assert call("community", "copy", partners.third, "--extract", tmp_path / "a", "--recover").code
     with patch.object(commands, "_ask_code", lambda: code):
         extract(partners.deputy, tmp_path / "b", "--recover")
@@ -325,7 +327,7 @@ def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):
         downloads.append(f"/office/closing/{PERIOD}/documents.zip")
         with clicking(office) as client:
             refusal = ended(client, client.post(f"/office/closing/{PERIOD}/letters"))
-            assert "No partner has confirmed" in refusal.text
+            assert "held back" in refusal.text
             assert all(client.get(path).is_error for path in downloads)
             assert not server.taken
             page = client.get(BACKUPS)
@@ -485,19 +487,31 @@ def test_the_monthly_run_sends_once_a_partner_is_back(partners):
         assert (report.run.pending, len(server.taken)) == ((), 1)
 
 
-def test_after_an_erasure_every_copy_holds_only_what_the_office_retains(partners, tmp_path):
+def test_thirty_days_after_an_erasure_no_generation_has_the_member(partners, tmp_path):
     office, address = partners.office, b"eva@example.org"
     table = f"{TABLE}Eva Lang;;;29.11.2026;;;;;{address.decode()}\n"
     admit(office, table)
     run("community", "close", office, PERIOD)
-    before = open_store(partners.third).list_stored()
-    assert find_files(extract(partners.third, tmp_path / "before", "--recover"), [address])
+    key = unlock(office / KEY)
+
+    def has_address(folder):
+        store = open_store(folder)
+        heads = [signed.head for signed in store.list_heads()]
+        return any(address in piece for head in heads for _, piece in read_copy(store, head, key))
+
     partners.offline = {"validator-4"}
     run("community", "forget", office, "Eva Lang")
     partners.offline = set()
     partners.exchange()
-    retained = open_store(office).list_stored()
-    assert before - retained
+    partners.pass_days(GENERATION_DAYS - 1)
+    assert all(map(has_address, partners.folders.values()))
+    partners.offline = {"operator"}  # No new copy arrives.
+    partners.pass_days(1)
+    partners.offline = set()
+    assert [has_address(folder) for folder in partners.folders.values()] == [True, *[False] * 3]
+    partners.exchange()
+    newest = open_store(office).list_levels(read_status(office).head.head.root)
+    retained = {part.hex() for level in newest for part in level}
     for name, folder in partners.folders.items():
         copy = extract(folder, tmp_path / name, "--recover")
         assert (find_files(copy, [address, b"Eva Lang"]), open_store(folder).list_stored()) == (

@@ -2,6 +2,7 @@
 
 import io
 import random
+from datetime import date, timedelta
 from itertools import count
 
 import pytest
@@ -14,7 +15,7 @@ from gridpact.core.model import Party
 from gridpact.node.office_copy import exchange, store
 from gridpact.node.office_copy.encryption import CopyWriter, read_copy, seal_box
 from gridpact.node.office_copy.heads import Head, Position, SignedHead, encode_for_signing
-from gridpact.node.office_copy.store import CHUNK_BYTES, CopyStore
+from gridpact.node.office_copy.store import CHUNK_BYTES, GENERATION_DAYS, CopyStore
 from gridpact.node.signer.keyfile import SigningKey
 
 CHAIN = bytes(32)
@@ -28,6 +29,14 @@ def stores(tmp_path):
     for name in ("office", "a", "b"):
         (tmp_path / name).mkdir()
     return {name: CopyStore(tmp_path / name, CHAIN) for name in ("office", "a", "b")}
+
+
+@pytest.fixture(autouse=True)
+def pass_days(monkeypatch):
+    """Stop the calendar of all stores, and return a function that advances it."""
+    days = [0]
+    monkeypatch.setattr(store, "read_today", lambda: date(2026, 3, 1) + timedelta(sum(days)))
+    return days.append
 
 
 def seal(own, files, key=KEY, **changes):
@@ -52,11 +61,19 @@ def read(own, key=KEY):
     return files
 
 
+def list_serials(own):
+    return [signed.head.serial for signed in own.list_heads()]
+
+
+def list_newest_parts(own):
+    return {part.hex() for level in own.list_levels(own.read_head().head.root) for part in level}
+
+
 def select(stores, *names):
     return {name: stores[name] for name in names}
 
 
-def test_a_change_costs_its_own_size_and_superseded_parts_go(stores):
+def test_a_change_costs_its_own_size_and_superseded_parts_expire(stores, pass_days):
     files = FILES | {f"documents/{number}.pdf": b"%d" % number * 500 for number in range(200)}
     pair = select(stores, "office", "a")
     seal(pair["office"], files)
@@ -66,8 +83,10 @@ def test_a_change_costs_its_own_size_and_superseded_parts_go(stores):
     seal(pair["office"], files)
     assert exchange_copies(pair, OFFICE) < 2 * CHUNK_BYTES < first / 10
     assert read(pair["a"]) == files
-    levels = pair["a"].list_levels(pair["a"].read_head().head.root)
-    assert pair["a"].list_stored() == {part.hex() for level in levels for part in level}
+    assert pair["a"].list_stored() > list_newest_parts(pair["a"])
+    pass_days(GENERATION_DAYS)
+    exchange_copies(pair, OFFICE)
+    assert pair["a"].list_stored() == list_newest_parts(pair["a"])
     assert pair["office"].read_peers().held == {"a": pair["office"].read_head().position}
     with pytest.raises(StoreError):
         read(pair["a"], OTHER_KEY)
@@ -90,13 +109,65 @@ def test_an_interrupted_transfer_confirms_nothing_and_resumes_from_another_partn
 
 
 def test_a_crash_before_the_sweep_leaves_no_superseded_part(stores, monkeypatch):
+    seal(stores["a"], {"the day's generation": b""})
     seal(stores["a"], {"erased": b"Ben"})
-    old = stores["a"].list_stored()
+    old = list_newest_parts(stores["a"])
     with monkeypatch.context() as patch:
         patch.setattr(CopyStore, "sweep", lambda *_: None)
         seal(stores["a"], {"kept": b"Ada"})
     exchange_copies(select(stores, "a"), OFFICE)
     assert (stores["a"].list_stored() & old, read(stores["a"])) == (set(), {"kept": b"Ada"})
+
+
+@pytest.mark.parametrize("made_s", [0, 2**34])
+def test_a_partner_keeps_a_generation_a_day_whatever_the_office_claims(stores, pass_days, made_s):
+    pair, partner = select(stores, "office", "a"), stores["a"]
+    for number in range(6):
+        pass_days(number % 2)
+        seal(pair["office"], {"file": b"%d" % number}, made_s=made_s)
+        exchange_copies(pair, OFFICE)
+    serials = []
+    for days in (GENERATION_DAYS - 3, 1, 1, 1, 1000):  # The office is gone meanwhile.
+        pass_days(days)
+        exchange_copies(select(stores, "a"), OFFICE)
+        serials.append(list_serials(partner))
+    assert serials == [[6, 5, 3, 1], [6, 5, 3], [6, 5], [6], [6]]
+    assert (read(partner), partner.list_stored()) == ({"file": b"5"}, list_newest_parts(partner))
+
+
+def test_a_flood_of_copies_and_epochs_displaces_no_generation(stores):
+    pair = select(stores, "office", "a")
+    for number, epoch in enumerate((0, 0, 0, 1, 2, 3, 3)):
+        seal(pair["office"], {"file": b"%d" % number}, epoch=epoch)
+        exchange_copies(pair, OFFICE)
+    assert list_serials(stores["a"]) == [7, 3, 1]
+    oldest = stores["a"].list_heads()[-1].head
+    assert list(read_copy(stores["a"], oldest, KEY)) == [("file", b"0")]
+
+
+def test_a_malformed_index_stops_neither_the_expiry_nor_later_copies(stores, pass_days):
+    pair, office = select(stores, "office", "a"), stores["office"]
+    for content in (b"erased", b"kept"):
+        seal(office, {"file": content})
+        exchange_copies(pair, OFFICE)
+    # The partner has fetched the root of a hostile office's copy, and is then restarted.
+    stores["a"].write_state(exchange.TARGET, stores["a"].write_part(b"no index"))
+    pass_days(GENERATION_DAYS)
+    seal(office, {"file": b"later"})
+    exchange_copies(pair, OFFICE)
+    assert list_serials(stores["a"]) == [3, 2]
+
+
+def test_a_move_ends_the_old_ledgers_generations_and_begins_new_ones(stores, monkeypatch):
+    pair = select(stores, "office", "a")
+    for chain in (CHAIN, b"1" * 32):
+        before = stores["a"].list_stored()
+        for own in pair.values():
+            monkeypatch.setattr(own, "chain", chain)
+        for content in (b"first", b"second"):
+            seal(pair["office"], {"file": content}, chain=chain)
+            exchange_copies(pair, OFFICE)
+        assert (list_serials(stores["a"]), stores["a"].list_stored() & before) == ([2, 1], set())
 
 
 @pytest.mark.parametrize("fault", ["key", "signature", "chain", "epoch", "rollback", "older"])
@@ -123,7 +194,7 @@ def test_a_forged_or_older_copy_replaces_no_good_one(stores, fault):
         return data
 
     exchange_copies(select(stores, "a", "b"), OFFICE, interfere=alter)
-    assert read(good) == {"file": b"good"}
+    assert (read(good), list_serials(good)) == ({"file": b"good"}, [2, 1])
 
 
 def test_a_long_history_needs_a_partners_confirmation(stores):
@@ -177,6 +248,18 @@ def test_a_copy_beyond_the_limits_is_not_stored(stores, monkeypatch, limit, valu
     monkeypatch.setattr(exchange, limit, value)
     exchange_copies(select(stores, "office", "a"), OFFICE)
     assert (stores["a"].read_head(), len(stores["a"].list_stored()) < 5) == (None, True)
+
+
+def test_a_full_disk_costs_no_generation_and_gets_its_space_back(stores, monkeypatch, pass_days):
+    pair = select(stores, "office", "a")
+    for number in range(3):
+        monkeypatch.setattr(exchange, "FREE_BYTES_MIN", 2**62 if number == 2 else 0)
+        seal(pair["office"], {"file": b"%d" % number})
+        exchange_copies(pair, OFFICE)
+    assert list_serials(stores["a"]) == [2, 1]
+    pass_days(GENERATION_DAYS)
+    exchange_copies(pair, OFFICE)
+    assert stores["a"].list_stored() == list_newest_parts(stores["a"])
 
 
 def test_a_damaged_part_is_fetched_again(stores):

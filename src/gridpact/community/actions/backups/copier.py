@@ -33,7 +33,7 @@ from gridpact.community.views.office_copy import (
     read_status,
     require_copied_records,
 )
-from gridpact.core.errors import StoreError
+from gridpact.core.errors import InputError, StoreError
 from gridpact.core.log import get_logger
 from gridpact.ledger.policy.office import get_deputy
 from gridpact.node.client.outages import find_outage
@@ -43,7 +43,7 @@ from gridpact.node.office_copy.status import keeps_copies, read_copy_status
 from gridpact.node.office_copy.store import FOLDER, SEALED, CopyStore, LastCopyNote
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
-from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.signer.keyfile import SigningKey, public_key
 from gridpact.operations.view import read_ledger
 
 POLL_S, SCAN_S = 1.0, 60.0
@@ -88,7 +88,7 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     if (folder / MARK).exists() or (last is not None and sealing is None and not is_decided):
         return False
     readers = [key.public] if deputy is None else [*dict.fromkeys([key.public, deputy.public_key])]
-    recovery = (folder / RECOVERY).read_bytes() if (folder / RECOVERY).is_file() else b""
+    recovery = _read_recovery(folder, key, last)
 
     def compute_fingerprint(stamps: dict[str, str]) -> str:
         return compute_digest([sorted(stamps.items()), readers, recovery, office.nonce])
@@ -121,6 +121,16 @@ def _update(folder: Path, store: CopyStore, key: SigningKey, *, is_decided: bool
     store.write_state(SEALED, LastCopyNote(heads, *note))
     store.commit(signed)
     return True
+
+
+def _read_recovery(folder: Path, key: SigningKey, last: SignedHead | None) -> bytes:
+    """Return the office's key under its recovery code; if that file is damaged, the last copy's."""
+    try:
+        public_key(folder / RECOVERY)
+    except InputError:
+        if last is not None and last.head.office_key == key.public and last.head.recovery_file:
+            return last.head.recovery_file
+    return (folder / RECOVERY).read_bytes() if (folder / RECOVERY).is_file() else b""
 
 
 def detect_older_records(folder: Path) -> None:

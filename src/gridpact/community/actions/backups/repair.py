@@ -13,6 +13,7 @@ from gridpact.community.actions.backups.records import is_database, is_kept
 from gridpact.community.actions.backups.snapshots import COUPLED
 from gridpact.community.actions.backups.target_copier import COPY_KEY, update_target
 from gridpact.community.findings import build_stop
+from gridpact.community.office import command_line
 from gridpact.community.targets.local_state import read_choice
 from gridpact.community.targets.store import TargetStore, connect, name_folder
 from gridpact.community.views.office_copy import (
@@ -49,6 +50,12 @@ def repair_files(folder: Path, unlock_office: Callable[[], SigningKey]) -> Messa
                 "The office's database or the ledger is damaged, and cannot be replaced alone. "
                 "Restore the copy into a new folder; see `gridpact manual backups`."
             )
+            if not status.target:
+                text = Message(
+                    "The office's database is damaged, and cannot be replaced alone. Continue with "
+                    "the partners' records: `{command}`.",
+                    command=command_line("takeover", folder),
+                )
             raise build_stop("records_damaged", [Problem(str(folder), text)])
         if (names := set(status.damaged) - repaired) and status.head is not None:
             store = open_awaited_store(folder, status)
