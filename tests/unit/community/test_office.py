@@ -257,7 +257,7 @@ def test_the_status_names_days_that_wait(office: Office) -> None:
     for day in (2, 3, 4, 5, 7):
         take(office, day_file(office.folder.parent, date(2026, 11, day), ben=day > 4))
     said = CliRunner().invoke(app, ["community", "status", str(office.folder)]).output
-    assert said.splitlines() == [
+    assert said.splitlines()[:-1] == [  # The last line asks for a target.
         "Sonnfeld: 3 members",
         "last settled day: 2026-11-07; documents of 0 periods",
         "! 2026-11-03 to 2026-11-04 wait for readings of Ben Kern",
