@@ -18,7 +18,7 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 from tests.unit.node.health.test_metrics import get
 
-from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
+from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.model import Phase, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
@@ -138,6 +138,19 @@ def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypat
             'gridpact_condition{name="no-quorum"} 1.0',
             'gridpact_overdue_work{responsible="price authority"} 1.0',
         } <= set(get(port, "/metrics")[1].splitlines())
+
+
+def test_a_validator_votes_without_the_offices_key_and_settings(tmp_path):
+    options = ("--rehearsal", 3600, "--local-validators", 2, "--engine", "raft")
+    folder = init(tmp_path, "auction", *options)
+    partner = locate_local_validators(folder) / "validator-2"
+    (folder / KEY).write_text("damaged")
+    (partner / SETTINGS).write_text('name = Sonnfeld"')  # It has no key of the office at all.
+    with start("node", folder), start("node", partner):
+        wait_for_barriers(partner, 2)  # Each block needs both votes.
+        for home in (folder, partner):
+            wait_until(lambda home=home: any(KEY in item.what for item in read_overdue_work(home)))
+    assert SETTINGS in (partner.parent / "validator-2.log").read_text()
 
 
 @pytest.mark.parametrize("address", ["0", "70000", "a..b:1", "http://a:1", "9464"])
