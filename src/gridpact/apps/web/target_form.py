@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 
 from gridpact.apps.web.forms import Form
@@ -26,6 +27,9 @@ def read_target(form: Form, stored: Target | None = None) -> Target | None:
         stored: the present target, whose password an empty field keeps.
     """
     address = form.read_text(ADDRESS, required=True, max_length=LENGTH_MAX)
+    form.values[ADDRESS] = "" if "@" in address else address  # It may contain a password.
+    # A login in the address is not shown again, even if the form is rejected.
+    form.values[ADDRESS] = re.sub(r"://[^/]*@", "://", address)
     user = form.read_text(USER)
     form.read_text(PASSWORD, max_length=LENGTH_MAX)
     if not form.errors.keys().isdisjoint({ADDRESS, USER, PASSWORD}):
@@ -36,7 +40,7 @@ def read_target(form: Form, stored: Target | None = None) -> Target | None:
     except InputError as error:
         form.add_problems(error, FIELDS)
         return None
-    form.values |= show_target(target)  # An address with a login is shown again without it.
+    form.values |= show_target(target)
     # Another server or account must not get the stored password.
     if stored is not None and target == replace(stored, password=""):
         return stored
