@@ -81,7 +81,8 @@ def test_a_volunteer_runs_a_community_and_a_member_trades(
     phone = browser.new_page(locale="en-US", viewport={"width": 390, "height": 844})
     office, ada = KeyboardUser(desk, tmp_path / "office"), KeyboardUser(phone, tmp_path / "ada")
 
-    create_community(office, setup_link)
+    (tmp_path / "usb").mkdir()
+    create_community(office, setup_link, tmp_path / "usb")
     add_members_by_table(office, tmp_path)
     admit_applicant(office, KeyboardUser(phone, tmp_path / "ben"))
     finish_setup_with_readings(office, tmp_path)
@@ -98,7 +99,7 @@ def test_a_volunteer_runs_a_community_and_a_member_trades(
     check_invoice(ada, check_code)
 
 
-def create_community(office: KeyboardUser, setup_link: str) -> None:
+def create_community(office: KeyboardUser, setup_link: str, target: Path) -> None:
     office.open(setup_link, "Set up your energy community")
     office.type({"Name of the community": "Sonnfeld", "Street": "Hauptplatz 1", "Postcode": "4020"})
     office.type({"Town": "Linz", "E-mail address": "office@example.org"})
@@ -115,6 +116,9 @@ def create_community(office: KeyboardUser, setup_link: str) -> None:
     office.press("Continue", "Review your answers")
     office.press("Create community", "Write down the recovery code")
     office.tick("I have written it down")
+    office.press("Continue", "Keep a copy in a second place")
+    office.type({"Folder or WebDAV address": str(target)})
+    office.press("Test and save", "The community is now copied to")
     office.press("Continue", "Add the first members")
 
 

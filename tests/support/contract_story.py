@@ -207,7 +207,8 @@ def create_market(office: User, setup_link: str) -> None:
     office.press("Continue", "Review your answers")
     office.press("Create community", "Write down the recovery code")
     office.tick("I have written it down")
-    office.press("Continue", "Add the first members")
+    office.press("Continue", "Keep a copy in a second place")
+    office.press("Skip for now", "Add the first members")
 
 
 def add_members(office: User, folder: Path) -> dict[str, str]:

@@ -145,7 +145,7 @@ def _limit_heaps() -> None:
 
 
 def _serve_wizard(folder: Path, place: Place, passphrase_file: Path | None, password: str) -> None:
-    """Serve the setup of a new community, and then that community."""
+    """Serve the setup or the restore of a community, and then that community."""
     from gridpact.apps.sites.folder import open_site
     from gridpact.apps.web.duties import add_duties
     from gridpact.apps.web.server import build_app, run_app
@@ -164,7 +164,9 @@ def _serve_wizard(folder: Path, place: Place, passphrase_file: Path | None, pass
         place.hosts,
         lambda key: build_app(add_duties(open_site(wizard.folder, key, password)), place),
     )
-    typer.echo(f"There is no community in {folder} yet. Set one up with this private link:")
+    typer.echo(
+        f"There is no community in {folder} yet. Set one up or restore one with this private link:"
+    )
     typer.echo(f"{place.address}{wizard.link}")
     run_app(app, place)
 

@@ -1,1 +1,1 @@
-"""The wizard that sets up a new community in the browser."""
+"""The wizard that sets up a new community, or restores one, in the browser."""

@@ -1,4 +1,4 @@
-"""The wizard's pages on the real site: the recovery code, first members and first readings."""
+"""The wizard's pages on the real site: recovery code, copy, first members and first readings."""
 
 from __future__ import annotations
 
@@ -6,15 +6,24 @@ from typing import Any
 
 from litestar import Response, Router, get, post
 
+from gridpact.apps.web import target_form
 from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.actions import perform
+from gridpact.apps.web.errors import list_problems
+from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.setup.steps import STEPS
 from gridpact.apps.web.site import Part
+from gridpact.community.actions.office_copy import ChooseTarget, check_choice
 from gridpact.community.readings.gaps import days_with_readings
+from gridpact.community.targets.local_state import read_choice
+from gridpact.community.targets.types import Target
+from gridpact.community.views.office_copy import check_target
+from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.text.translation import Message
 
-RECOVERY, MEMBERS = "/setup/recovery-code", "/setup/members"
+RECOVERY, COPY = "/setup/recovery-code", "/setup/copy"
 
 
 # Litestar would wrap a threaded handler once for each of its paths.
@@ -39,8 +48,30 @@ def forget_recovery_code(request: WebRequest) -> Response[Any]:
     """Remove the code from the server's memory."""
     progress = get_context(request).site.setup
     if progress.recovery_code:
-        progress.recovery_code, progress.next_path = "", MEMBERS
+        progress.recovery_code, progress.next_path = "", COPY
     return redirect(request, progress.next_path or "/office")
+
+
+@get("/copy", sync_to_thread=True)
+def show_copy(request: WebRequest) -> Response[Any]:
+    """Ask for the target of the copy, or show the chosen one."""
+    stored = _read_stored_target(request)
+    return _render_copy(request, Form({} if stored is None else target_form.show_target(stored)))
+
+
+@post("/copy", sync_to_thread=True)
+def choose_target(request: WebRequest) -> Response[Any]:
+    """Test a target, and make the first copy to it."""
+    form = get_form(request)
+    if _is_in_last_steps(request) and (
+        target := target_form.read_target(form, _read_stored_target(request))
+    ):
+        try:
+            perform(request, ChooseTarget(target))
+            return redirect(request, COPY)
+        except GridpactError as error:
+            form.add_problems(InputError(list_problems(error)), target_form.FIELDS)
+    return _render_copy(request, form)
 
 
 @get("/members", sync_to_thread=True)
@@ -68,9 +99,34 @@ def finish(request: WebRequest) -> Response[Any]:
     return redirect(request, "/office", Message("Setup is complete."))
 
 
+def _read_stored_target(request: WebRequest) -> Target | None:
+    choice = read_choice(get_context(request).folder.path)
+    return None if choice is None else choice.target
+
+
+def _is_in_last_steps(request: WebRequest) -> bool:
+    """Return whether the recovery code is written down, and the wizard has not ended."""
+    progress = get_context(request).site.setup
+    return bool(progress.next_path) and not progress.recovery_code
+
+
+def _render_copy(request: WebRequest, form: Form) -> Response[Any]:
+    folder, stored = get_context(request).folder.path, _read_stored_target(request)
+    failures = check_target(folder)
+    return _render_step(
+        request,
+        "copy",
+        status=200 if form.is_valid else 422,
+        form=form,
+        stored=stored,
+        is_current=not failures,
+        findings=[] if stored is None else [*failures, *check_choice(folder, stored)],
+    )
+
+
 def _render_step(request: WebRequest, step: str, **values: Any) -> Response[Any]:
     progress = get_context(request).site.setup
-    if not progress.next_path or progress.recovery_code:
+    if not _is_in_last_steps(request):
         return redirect(request, progress.next_path or "/office")
     progress.next_path = f"/setup/{step}"
     return render(request, f"setup/{step}.html", step=step, steps=STEPS, **values)
@@ -82,7 +138,7 @@ LAST_STEPS = Part(
             "/setup",
             route_handlers=[
                 *(resume, show_recovery_code, forget_recovery_code),
-                *(show_members, show_readings, finish),
+                *(show_copy, choose_target, show_members, show_readings, finish),
             ],
             guards=[only(Role.OPERATOR)],
         )

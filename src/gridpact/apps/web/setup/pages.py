@@ -33,6 +33,7 @@ from gridpact.core.errors import GridpactError, Problem
 from gridpact.core.text.translation import Message, Translator
 
 COOKIE = "setup"
+RESTORE, RESTORE_STATE = "/setup/restore", "/setup/restore/state"
 _ORDER = (*FORMS, "review")
 
 
@@ -42,7 +43,8 @@ def _is_secret(connection: ASGIConnection[Any, Any, Any, Any], text: str) -> boo
     )
 
 
-def _require_link(connection: ASGIConnection[Any, Any, Any, Any], _: BaseRouteHandler) -> None:
+def require_link(connection: ASGIConnection[Any, Any, Any, Any], _: BaseRouteHandler) -> None:
+    """Admit only a browser that has opened the link."""
     if not _is_secret(connection, connection.cookies.get(COOKIE, "")):
         raise PermissionDeniedException
 
@@ -50,10 +52,12 @@ def _require_link(connection: ASGIConnection[Any, Any, Any, Any], _: BaseRouteHa
 @get(["/", "/setup"])
 async def enter(request: WebRequest, secret: FromQuery[str] = "") -> Redirect:
     """Move the link's secret into a cookie, so that it leaves the address bar."""
-    cookies = []
+    cookies, path, restorer = [], f"/setup/{FORMS[0]}", request.app.state.restorer
     if _is_secret(request, secret):
         cookies.append(make_cookie(request, COOKIE, secret, SIGNED_IN_S))
-    return Redirect(f"/setup/{FORMS[0]}", cookies=cookies, status_code=303)
+        if restorer.attempt or restorer.result:  # A closed tab does not lose a restore.
+            path = RESTORE_STATE
+    return Redirect(path, cookies=cookies, status_code=303)
 
 
 @get("/review", sync_to_thread=True)
@@ -66,6 +70,9 @@ def show_review(request: WebRequest) -> Response[Any]:
 async def create_community(request: WebRequest) -> Response[Any]:
     """Create the folder, and continue on the real site, signed in."""
     state, (wizard, translator) = request.app.state, _open(request)
+    if state.restorer.is_confirmed:
+        return Redirect(RESTORE_STATE, status_code=303)
+    state.restorer.discard()
     async with state.turn:
         # A double click waits here, and gets the same answer because browsers show only the second.
         if "founded" not in state:
@@ -77,7 +84,7 @@ async def create_community(request: WebRequest) -> Response[Any]:
                 form = Form(problems=[Problem("", line) for line in str(error).splitlines()])
                 return await sync_to_thread(_render_review, request, form)
             state.founded = founded
-            await state.hand_over(founded)
+            await state.hand_over(founded.key, founded.recovery_code)
     session = make_cookie(request, SESSION, state.founded.session, SIGNED_IN_S)
     cookies = [session, make_cookie(request, COOKIE, "", 0)]
     return Redirect(RECOVERY, cookies=cookies, status_code=303)
@@ -109,7 +116,9 @@ def submit_step(request: WebRequest, step: FromPath[str]) -> Response[Any]:
 def explain_error(request: WebRequest, error: HTTPException) -> Response[Any]:
     """Tell a visitor that the community does not exist yet, or why the address is wrong."""
     fault = error.fault if isinstance(error, ForeignRequestError) else None
-    return _render(request, "locked", error.status_code, fault=fault)
+    if fault is None and request.app.state.restorer.result:
+        return Redirect("/sign-in", status_code=303)
+    return render_page(request, "locked", error.status_code, fault=fault)
 
 
 def _choose_words(request: WebRequest) -> Words:
@@ -135,17 +144,17 @@ def _go_to(step: str) -> Redirect:
     return Redirect(f"/setup/{step}", status_code=303)
 
 
-def _render(request: WebRequest, template: str, status: int, **values: object) -> Response[Any]:
+def render_page(request: WebRequest, template: str, status: int, **values: object) -> Response[Any]:
+    """Render a page of the wizard, which has no site and so no request context."""
     page = build_environment(_choose_words(request)).get_template(f"setup/{template}.html")
-    text = page.render(
-        site={"name": "gridpact"}, toast=None, own_address=request.url.path, steps=STEPS, **values
-    )
+    values.setdefault("own_address", request.url.path)
+    text = page.render(site={"name": "gridpact"}, toast=None, steps=STEPS, **values)
     return Response(text, media_type=MediaType.HTML, status_code=status)
 
 
 def _render_step(request: WebRequest, step: str, form: Form) -> Response[Any]:
     wizard, translator = _open(request)
-    return _render(
+    return render_page(
         request,
         "step",
         200 if form.is_valid else 422,
@@ -172,7 +181,7 @@ def _render_review(request: WebRequest, form: Form) -> Response[Any]:
     }
     status = 200 if form.is_valid else 422
     values = {"form": form, "sections": sections, "folder": str(wizard.folder)}
-    return _render(request, "review", status, step="review", **values)
+    return render_page(request, "review", status, step="review", **values)
 
 
 def _describe(field: Field, value: Any, translator: Translator) -> Message | date | str:
@@ -188,6 +197,6 @@ HANDLERS: list[ControllerRouterHandler] = [
     Router(
         "/setup",
         route_handlers=[show_review, create_community, show_step, submit_step],
-        guards=[_require_link],
+        guards=[require_link],
     ),
 ]

@@ -27,10 +27,11 @@ STEPS = {
     "prices": Message("Prices"),
     "access": Message("Passwords"),
     "review": Message("Review", context="step"),
+    "copy": Message("Copy", context="step"),
     "members": Message("Members"),
     "readings": Message("Readings"),
 }
-"""The last two steps follow the creation of the folder, and are served by the real site."""
+"""The last three steps follow the creation of the folder, and are served by the real site."""
 FORMS = ("community", "model", "bank", "prices", "access")
 TRADING = "trading"
 ZONES = {"AT": "Europe/Vienna", "CH": "Europe/Zurich", "DE": "Europe/Berlin"}

@@ -3,53 +3,24 @@
 from __future__ import annotations
 
 import re
-from contextlib import contextmanager
 from datetime import date
 from pathlib import Path
 
 import pytest
-from litestar.testing import TestClient
 from tests.support.web_forms import read_errors, read_form, submit
+from tests.support.wizard_client import PASSPHRASE, PASSWORD, SECRETS, answer, serve
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.app import make_app
-from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.office.settings.market_fields import DESIGNS
-from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.community.actions.office_key import decrypt_with_recovery_code
 from gridpact.community.office import KEY, Office
+from gridpact.community.targets.local_state import read_choice, read_target_status
 from gridpact.core.registry import MARKETS
 from gridpact.node.signer.keyfile import unlock
 
-HOSTS, PASSWORD, PASSPHRASE = ["testserver.local"], "sonnenblume 17", "grüne Wiese am Bach"
-SECRETS = {"password": PASSWORD, "password_again": PASSWORD}
-SECRETS |= {"passphrase": PASSPHRASE, "passphrase_again": PASSPHRASE}
 SWISS = Path(__file__).parents[5] / "examples/tax-profiles/switzerland.toml"
 pytestmark = pytest.mark.usefixtures("quick_keys")
-
-
-@contextmanager
-def serve(wizard):
-    sites = []
-
-    def open_app(key):
-        sites.append(add_duties(open_site(wizard.folder, key)))
-        return make_app(sites[0], HOSTS)
-
-    with TestClient(SetupApp(wizard, HOSTS, open_app)) as client:
-        client.headers["accept-language"] = "en"
-        yield client
-    for site in sites:
-        site.accounts.close()
-
-
-def answer(client, page, *steps):
-    for changes in steps:
-        page = submit(client, page, "Continue", **changes)
-        assert page.status_code == 200, words_of(page)
-    return page
 
 
 def test_nobody_sets_up_without_the_link(tmp_path):
@@ -92,6 +63,8 @@ def test_a_sharing_community_is_created_and_served(tmp_path):
         (code,) = re.findall(r'class="recovery-code">(.*?)<', page.text)
         assert 'href="/setup/recovery-code"' in client.get("/office/settings").text
         page = submit(client, page, "Continue")
+        assert (page.url.path, 'href="/setup/members"' in page.text) == ("/setup/copy", True)
+        page = client.get("/setup/members")
         assert "Send application" not in client.get("/apply").text
         assert "Anyone can apply" in submit(client, page, "Switch on the form").text
         assert "Send application" in client.get("/apply").text
@@ -118,6 +91,36 @@ def test_a_sharing_community_is_created_and_served(tmp_path):
     assert (settings.prices.shared, office.sharing_key) == (14.5, "static")
     assert unlock(wizard.folder / KEY, PASSPHRASE.encode()).public == office.public_key
     assert decrypt_with_recovery_code(wizard.folder, code).public == office.public_key
+
+
+def test_the_target_is_tested_before_it_is_saved(tmp_path):
+    wizard, usb = Wizard(tmp_path / "new"), tmp_path / "usb <b>"
+    with serve(wizard) as client:
+        page = answer(client, client.get(wizard.link), {"name": "Sonne"}, {}, {}, {}, SECRETS)
+        page = answer(client, submit(client, page, "Create community"), {})
+        for wrong in ("usb", usb / "not" / "attached", wizard.folder / "copy"):
+            page = submit(client, page, "Test and save", target_address=str(wrong))
+            assert (page.status_code, list(read_errors(page))) == (422, ["target_address"])
+        assert read_choice(wizard.folder) is None
+        usb.mkdir()
+        page = submit(client, page, "Test and save", target_address=str(usb))
+        assert 'data-finding="target_on_same_disk"' in page.text
+        assert (str(usb) in words_of(page), usb.name in page.text) == (True, False)
+        assert read_target_status(wizard.folder).holders == [str(usb)]
+
+
+def test_a_program_finishes_without_the_step_for_the_copy(tmp_path):
+    wizard = Wizard(tmp_path / "new")
+    with serve(wizard) as client:
+        answer(client, client.get(wizard.link), {"name": "Sonne"}, {}, {}, {}, SECRETS)
+        client.post("/setup/review")
+        target = {"target_address": str(tmp_path)}
+        assert client.post("/setup/copy", data=target).url.path == "/setup/recovery-code"
+        client.post("/setup/recovery-code")
+        page = client.post("/setup/finish")
+        assert (page.url.path, "/setup/" in page.text) == ("/office", False)
+        assert client.post("/setup/copy", data=target).url.path == "/office"
+    assert read_choice(wizard.folder) is None
 
 
 def test_an_organisers_market_needs_only_a_name(tmp_path):
