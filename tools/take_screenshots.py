@@ -1,7 +1,8 @@
-"""Take the screenshots of the README and the manual from the running demo: `make pictures`."""
+"""Take the screenshots of the README and the manual from the running product: `make pictures`."""
 
 from __future__ import annotations
 
+import os
 import shutil
 import socket
 import subprocess
@@ -10,16 +11,21 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from secrets import token_urlsafe
+from tempfile import NamedTemporaryFile, TemporaryDirectory
 
 from playwright.sync_api import Page, sync_playwright
 
 from gridpact.node.runtime.ports import free_ports
+from gridpact.node.signer.keyfile import PASSPHRASE
 
 PICTURES = Path(__file__).resolve().parent.parent / "docs" / "pictures"
 GRIDPACT = (sys.executable, "-m", "gridpact")
 OFFLINE = ("--disable-background-networking", "--disable-component-update", "--disable-sync")
-DESKTOP, OVERVIEW, PHONE = (1280, 800), (1280, 960), (390, 900)
+DESKTOP, OVERVIEW, CONFIRMATION, PHONE = (1280, 800), (1280, 960), (900, 600), (390, 900)
 TIMEOUT_S = 600
+DEMO = ("--demo", "--begin", "14", "--speed", "1")
+SECRET = token_urlsafe()
 
 
 def capture_pages(page: Page, address: str) -> None:
@@ -49,24 +55,68 @@ def capture_pages(page: Page, address: str) -> None:
     page.screenshot(path=PICTURES / "member.png")
 
 
+def create_copy(page: Page, folder: Path, target: Path) -> str:
+    """Set up a community with some members and a copy, and return its recovery code."""
+    table = folder.with_suffix(".csv")
+    rows = [f"Member {number};AT{number:031};consumption" for number in range(1, 25)]
+    table.write_text("\n".join(["name;metering point;direction", *rows]), "utf-8")
+    with serve(str(folder)) as (_, link):
+        page.goto(link)
+        page.fill("#name", "Sonnfeld")
+        for _step in range(4):
+            page.get_by_role("button", name="Continue").click()
+        page.fill("#password", SECRET)
+        page.fill("#password_again", SECRET)
+        page.get_by_role("button", name="Continue").click()
+        page.get_by_role("button", name="Create community").click()
+        code = page.inner_text(".recovery-code")
+        command = [*GRIDPACT, "community", "members", str(folder), str(table)]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+        page.get_by_label("I have written it down").check()
+        page.get_by_role("button", name="Continue").click()
+        page.fill("#target_address", str(target))
+        page.get_by_role("button", name="Test and save").click()
+        page.get_by_role("link", name="Continue").wait_for()
+    return code
+
+
+def capture_restore(page: Page, parent: Path) -> None:
+    """Restore a community from its copy, up to the confirmation."""
+    resize(page, CONFIRMATION)
+    (target := parent / "usb").mkdir()
+    code = create_copy(page, parent / "lost", target)
+    with serve(str(parent / "restored")) as (_, link):
+        page.goto(link)
+        page.get_by_role("link", name="Restore a community").click()
+        page.fill("#target_address", str(target))
+        page.fill("#code", code)
+        page.get_by_role("button", name="Check the copy").click()
+        page.get_by_role("button", name="No, restore").wait_for()
+        page.screenshot(path=PICTURES / "restore.png")
+
+
 def resize(page: Page, size: tuple[int, int]) -> None:
     """Set the width and the height of the browser's window."""
     page.set_viewport_size({"width": size[0], "height": size[1]})
 
 
 @contextmanager
-def serve_demo() -> Iterator[str]:
-    """Serve the demo in real time on a free local port, and yield its address."""
+def serve(*options: str) -> Iterator[tuple[str, str]]:
+    """Run `gridpact serve` on a free local port; yield its address and the link of a setup."""
     (port,) = free_ports("127.0.0.1", 1)
-    options = ["--demo", "--port", str(port), "--begin", "14", "--speed", "1"]
-    with subprocess.Popen([*GRIDPACT, "serve", *options], stdout=subprocess.DEVNULL) as server:
+    command = [*GRIDPACT, "serve", *options, "--port", str(port)]
+    with NamedTemporaryFile() as output, subprocess.Popen(command, stdout=output) as server:
         try:
             deadline = time.monotonic() + TIMEOUT_S
             while not is_listening(port):
                 if server.poll() is not None or time.monotonic() > deadline:
-                    sys.exit("`gridpact serve --demo` did not start.")
+                    sys.exit(f"`gridpact serve {options[0]}` did not start.")
                 time.sleep(0.2)
-            yield f"http://127.0.0.1:{port}"
+            words = Path(output.name).read_text("utf-8").split()
+            yield (
+                f"http://127.0.0.1:{port}",
+                next((word for word in words if "/setup?" in word), ""),
+            )
         finally:
             server.terminate()
 
@@ -82,13 +132,16 @@ def main() -> None:
     chromium = shutil.which("chromium") or shutil.which("chromium-headless-shell")
     if chromium is None:
         sys.exit("Screenshots need `chromium` on the PATH. On Debian: apt-get install chromium")
-    with serve_demo() as address, sync_playwright() as driver:
+    with sync_playwright() as driver, TemporaryDirectory() as temporary:
         # Coloured subpixel edges would blur when the picture is scaled, and enlarge the file.
         arguments = [*OFFLINE, "--disable-lcd-text"]
         browser = driver.chromium.launch(executable_path=chromium, args=arguments)
         context = browser.new_context(locale="en-GB", color_scheme="light")
         context.set_default_timeout(TIMEOUT_S * 1000)
-        capture_pages(context.new_page(), address)
+        with serve(*DEMO) as (address, _):
+            capture_pages(context.new_page(), address)
+        os.environ[PASSPHRASE] = SECRET
+        capture_restore(context.new_page(), Path(temporary))
 
 
 if __name__ == "__main__":
