@@ -35,19 +35,24 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.backups.schedule import SCHEDULE
+from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.monthly_run import steps
 from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles
+from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.json_lists import write_list
-from gridpact.community.office import Office
+from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of
 from gridpact.community.periods.run_log import read_runs
 from gridpact.community.readings.inbox import HELD, INBOX, HeldFile, Reason
 from gridpact.community.restore import confirm_restore
+from gridpact.community.targets.types import Target
 from gridpact.core.errors import InputError
 
 RUN, NEXT_RUN = f"/office/closing/{JUNE}/run", f"/office/closing/{JULY}/run"
@@ -289,6 +294,34 @@ def test_a_resumed_run_neither_sends_nor_debits_a_cancelled_invoice(own, server,
         MEMBERS[1:],
     )
     assert list_amounts(own) == ([] if is_replaced else ["0.96"])
+
+
+@pytest.mark.parametrize("is_released", [False, True])
+def test_a_run_waits_for_its_target_and_continues_without_a_pause(
+    own, server, tmp_path, is_released
+):
+    (own / SCHEDULE).unlink()
+    new_code(own / KEY, None)
+    target, unplugged = tmp_path / "usb", tmp_path / "unplugged"
+    do(own, ChooseTarget(Target(str(target))))
+    target.rename(unplugged)
+    with clicking(own, today=JULY_3) as office:
+        page = office.get(RUN)
+        assert "backup" not in read_states(page)  # No step is marked as impossible.
+        page = press(office, page, APPROVE)
+        assert (read_states(page)["backup"], "copy_unconfirmed" in page.text) == ("bad", True)
+        poll(own, noon(JULY_3))
+        assert (list_invoiced_addresses(server), read_runs(own)[JUNE].failures) == ([], 1)
+        if is_released:
+            do(own, ReleaseFiles())
+        else:
+            unplugged.rename(target)
+            update_target(own)
+        poll(own, noon(JULY_3))
+        assert (list_invoiced_addresses(server), list_amounts(own)) == (MEMBERS, DEBITS)
+        page = office.get(RUN)
+        assert read_states(page)["backup"] == ("bad" if is_released else "ok")
+        assert press(office, page, "Download debit file").content.count(b"<InstdAmt") == 2
 
 
 def test_a_restored_backup_neither_resumes_nor_closes_by_itself(own, server, tmp_path):

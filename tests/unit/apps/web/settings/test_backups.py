@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.web.office_client import ended, words_of
 
-from gridpact.apps.web.office.settings.backups import run_due_backup
+from gridpact.apps.web.office.settings.backups.schedule import run_due_backup
 from gridpact.apps.web.office.settings.tasks import list_tasks
 from gridpact.community.actions.backups.folders import list_backups
 from gridpact.community.actions.backups.schedule import read_schedule
@@ -20,6 +20,7 @@ from gridpact.community.demo_guard import DEMO
 from gridpact.community.office import SETTINGS, Office
 
 PATH = "/office/settings/backups"
+NO_COPY = "There is no copy yet"
 NIGHT = datetime(2026, 12, 4, 3, tzinfo=ZoneInfo("Europe/Vienna"))
 
 
@@ -57,22 +58,22 @@ def test_an_unusable_schedule_is_rejected(own, office, tmp_path):
 
 def test_the_schedule_backs_up_daily_and_reports_failures(own, office, tmp_path):
     target, day = tmp_path / "usb", timedelta(days=1)
-    assert list_titles(office) == ["There is no backup yet"]
+    assert list_titles(office) == [NO_COPY]
     schedule(office, target)
     for now in (NIGHT, NIGHT + day / 2, NIGHT + day - timedelta(minutes=1)):
         tick(office, now)
-    assert (len(list_backups(own, target)), list_titles(office)) == (1, [])
-    assert list_titles(office, NIGHT + 3 * day) == ["A backup is overdue"]
+    assert (len(list_backups(own, target)), list_titles(office)) == (1, [NO_COPY])
+    assert list_titles(office, NIGHT + 3 * day) == [NO_COPY, "A backup is overdue"]
 
     target.rename(tmp_path / "unplugged")
     tick(office, NIGHT + day)
-    assert (target.exists(), list_titles(office)) == (False, ["The backup failed"])
+    assert (target.exists(), list_titles(office)) == (False, [NO_COPY, "The backup failed"])
     assert "Attach its disk" in words_of(office.get(PATH))
     (tmp_path / "unplugged").rename(target)
     tick(office, NIGHT + day + timedelta(minutes=30))
     assert len(list_backups(own, target)) == 1
     tick(office, NIGHT + day + timedelta(hours=1))
-    assert (len(list_backups(own, target)), list_titles(office)) == (2, [])
+    assert (len(list_backups(own, target)), list_titles(office)) == (2, [NO_COPY])
 
 
 def test_a_download_opens_and_damage_is_found(own, office, trading, tmp_path):
@@ -105,7 +106,7 @@ def test_missing_details_and_a_full_disk_are_tasks(own, office, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
     assert list_titles(office) == [
         "Your details for invoices are incomplete",
-        "There is no backup yet",
+        NO_COPY,
         "The server's disk is almost full",
     ]
 

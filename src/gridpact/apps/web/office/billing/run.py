@@ -33,6 +33,7 @@ from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.findings import Level
 from gridpact.community.payments.held_files import locate_file
 from gridpact.community.periods.run_log import read_runs
+from gridpact.community.targets.local_state import read_choice
 from gridpact.community.views.bank_files import list_missed_payments
 from gridpact.community.views.monthly_run import BANK_CODES, find_current_period, list_open_periods
 from gridpact.community.views.periods import State
@@ -121,6 +122,7 @@ def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
     is_issuing = run is not None and "issue" in run.pending
     issue_findings = read_step_findings(office.folder, run, "issue") if run else ()
     missed = list_missed_payments(office, today)
+    has_schedule = read_schedule(office.folder) is not None
     values = {
         "period": period,
         "path": locate_run(name),
@@ -130,7 +132,8 @@ def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
         "issue_errors": [item.message for item in issue_findings if item.level is Level.STOP],
         "form": form,
         "missed": missed,
-        "has_backup_place": read_schedule(office.folder) is not None,
+        "has_backup_place": has_schedule,
+        "ends_with_copy": not has_schedule and read_choice(office.folder) is not None,
         "has_mail_server": bool(office.settings.mail.server) and not context.folder.is_demo,
     }
     status = 200 if form.is_valid else 422

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from datetime import date, datetime, timedelta
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.office.billing.mail import Delivery, describe_delivery
 from gridpact.apps.web.office.billing.periods import Period
 from gridpact.apps.web.office.payments.files import BankFile, list_files
+from gridpact.apps.web.office.settings.backups.copy_state import is_on_time
 from gridpact.community.actions.backups.schedule import read_failure, read_last_backup
 from gridpact.community.actions.issuance.readiness import remember_draft
 from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
@@ -16,21 +18,25 @@ from gridpact.community.actions.types import Plan, compute_digest
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.change_requests import list_pending_requests
 from gridpact.community.periods.design import read_design
+from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.run_log import Run, read_runs
 from gridpact.community.readings.inbox import list_held
 from gridpact.community.restore import is_restored
+from gridpact.community.targets.local_state import read_target_status
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.monthly_run import check_bank_records
+from gridpact.community.views.office_copy import describe_state, list_held_back
 from gridpact.community.views.periods import find_state
 from gridpact.core.errors import InputError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from gridpact.apps.web.folder import MarketFolder
     from gridpact.community.payments.balances import Due
     from gridpact.community.views.finances import Finances
     from gridpact.community.views.snapshot import Snapshot
+    from gridpact.core.text.translation import Message
 
 _latest: list[tuple[object, Plan[Proposal]]] = []
 """Cache of the last proposal, which would take seconds to draft for each request."""
@@ -56,6 +62,10 @@ class Steps(NamedTuple):
     """Those of them for whose date no statement is booked yet."""
     is_backed_up: bool
     has_backup_failed: bool
+    copy_problem: Message | None
+    """The reason why the community's target lacks the run's records, if it does."""
+    waits_for_copy: bool
+    """Whether documents of the period are held back."""
 
 
 def read_version(folder: MarketFolder, snapshot: Snapshot) -> object:
@@ -143,7 +153,25 @@ def describe_steps(
         ],
         is_backed_up=run is not None and (run.is_backed_up or _has_backup(snapshot, run.approved)),
         has_backup_failed=read_failure(office.folder) is not None,
+        copy_problem=None if run is None else _find_copy_problem(office.folder, run),
+        waits_for_copy=has_held_documents(
+            office.folder, period.name, [item.number for item in period.documents]
+        ),
     )
+
+
+def has_held_documents(folder: Path, period: str, numbers: Iterable[str]) -> bool:
+    """Return whether any of these documents waits for the copy."""
+    paths = (folder / DOCUMENTS / period / f"{number}.pdf" for number in numbers)
+    return bool(list_held_back(folder, filter(Path.is_file, paths)))
+
+
+def _find_copy_problem(folder: Path, run: Run) -> Message | None:
+    status = read_target_status(folder)
+    # A later outage does not undo the step, and a later copy makes up for a failed one.
+    if status is None or run.is_backed_up or is_on_time(folder, status):
+        return None
+    return describe_state(folder, status)
 
 
 def _list_period_files(snapshot: Snapshot, finances: Finances, period: Period) -> list[BankFile]:

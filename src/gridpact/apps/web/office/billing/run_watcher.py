@@ -25,12 +25,13 @@ from gridpact.community.actions.monthly_run.approval import (
     may_close_automatically,
 )
 from gridpact.community.actions.monthly_run.request_notices import describe_requests
+from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing import Party
 from gridpact.community.mail_server import Mailer, address_of
 from gridpact.community.payments.approval_summaries import read_requests
-from gridpact.community.periods.run_log import read_runs
+from gridpact.community.periods.run_log import Run, read_runs
 from gridpact.community.views.monthly_run import is_backup, list_open_periods
 from gridpact.community.views.periods import State
 from gridpact.core.errors import GridpactError, InputError
@@ -38,6 +39,7 @@ from gridpact.core.log import get_logger
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
+    from pathlib import Path
 
     from litestar import Litestar
 
@@ -79,6 +81,16 @@ async def watch_runs(app: Litestar) -> AsyncIterator[None]:
     finally:
         stop.set()
         await task
+
+
+def _is_due(folder: Path, run: Run, now: datetime) -> bool:
+    """Return whether a run's pause is over, or the copy for which its e-mails waited has come."""
+    # Held documents stop the step before it begins, whereas a mail server's delay leaves findings.
+    return run.is_due(now) or (
+        run.pending == ("send",)
+        and not read_step_findings(folder, run, "send")
+        and not run_state.has_held_documents(folder, run.period, run.numbers)
+    )
 
 
 class RunWatcher:
@@ -128,7 +140,7 @@ class RunWatcher:
         folder = self._site.folder
         self._use_approvals()
         for run in read_runs(folder.path).values():
-            if run.is_due(now):
+            if _is_due(folder.path, run, now):
                 self._continue(run.period)
         snapshot = self._community.read()
         settings = snapshot.office.settings
@@ -170,9 +182,8 @@ class RunWatcher:
     def _continue(self, period: str) -> None:
         with self._community.jobs.open_locked() as office:
             session = self._open_session(office)
-            if read_runs(office.folder)[period].is_due(
-                session.now
-            ):  # A command may have been on it.
+            # A command may have been on it.
+            if _is_due(office.folder, read_runs(office.folder)[period], session.now):
                 perform(ContinueRun(period), session, Request("inbox", "server"))
 
     def _check_periods(self, today: date) -> Iterator[notices.Notice]:

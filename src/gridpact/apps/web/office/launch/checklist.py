@@ -14,6 +14,7 @@ from gridpact.apps.web.address_test import check_public_address
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.launch.logins import list_logins
 from gridpact.apps.web.office.launch.tasks import PATH, has_invoices, is_live
+from gridpact.apps.web.office.settings.backups.copy_state import is_on_time
 from gridpact.apps.web.office.settings.tasks import BACKUPS, DAILY_AGE_MAX
 from gridpact.apps.web.proxy import Fault
 from gridpact.apps.web.rendering import redirect, render
@@ -25,6 +26,7 @@ from gridpact.community.actions.backups.schedule import (
     read_schedule,
 )
 from gridpact.community.actions.launch import SwitchLaunchReminder, record_address_test
+from gridpact.community.targets.local_state import read_target_status
 from gridpact.community.views.launch import (
     AddressTest,
     has_legal_notice,
@@ -33,6 +35,7 @@ from gridpact.community.views.launch import (
     read_address_test,
     read_legal_details,
 )
+from gridpact.community.views.office_copy import describe_state
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
@@ -156,8 +159,11 @@ def _check_mail(context: RequestContext) -> Step:
 def _check_backups(context: RequestContext) -> Step:
     folder, now = context.folder.path, _read_clock(context)
     schedule, last, is_done = read_schedule(folder), read_last_backup(folder), False
-    if schedule is None or not schedule.is_daily:
-        detail = Message("Choose a folder on another disk, and switch the daily backup on.")
+    is_daily, copy = schedule is not None and schedule.is_daily, read_target_status(folder)
+    if copy is not None and (is_on_time(folder, copy) or not is_daily):
+        is_done, detail = is_on_time(folder, copy), describe_state(folder, copy)
+    elif not is_daily:
+        detail = Message("Choose another disk or a WebDAV server for the copy.")
     elif read_failure(folder):
         detail = Message("The last backup has failed. Its page gives the reason.")
     elif last is None or now - last.made > DAILY_AGE_MAX:
@@ -166,7 +172,8 @@ def _check_backups(context: RequestContext) -> Step:
         is_done = True
         day = last.made.astimezone(now.tzinfo).date()
         detail = Message("The last one is from {day}.", day=day)
-    return Step("backups", Message("Backups"), is_done, detail, Message("Set up backups"), BACKUPS)
+    title, button = Message("Copy or daily backup"), Message("Set up the copy")
+    return Step("backups", title, is_done, detail, button, BACKUPS)
 
 
 def _check_legal_pages(context: RequestContext) -> list[Step]:

@@ -17,6 +17,7 @@ from gridpact.apps.web.office.reports.year import read_year, render_report
 from gridpact.apps.web.rendering import download, redirect
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.account_tables import SaveAccountTable
+from gridpact.community.actions.backups.copier import secure_export
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.views.books.accountant.export import export_bookings
 from gridpact.community.views.books.accountant.table import CHARTS, read_chart, read_table_text
@@ -46,6 +47,7 @@ def download_export(request: WebRequest, program: FromPath[str]) -> Response[Any
     except InputError:
         path = f"/office/reports/accountant/{program}"
         return redirect(request, f"{path}?year={read_year(request)}&period={_read_period(request)}")
+    secure_export(get_context(request).folder.path)
     return download(file.content, file.name, "text/csv; charset=windows-1252")
 
 

@@ -15,6 +15,7 @@ from gridpact.apps.web.member.sales import send_statement
 from gridpact.apps.web.office.reports.year import YEARS
 from gridpact.apps.web.rendering import download
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.actions.backups.copier import secure_export
 from gridpact.community.views.books.export import list_files, name_file
 from gridpact.community.views.books.letters import compose_account_statement
 from gridpact.community.views.books.pdf import write_pdf
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 _MEDIA_TYPES = {
     ".pdf": "application/pdf",
+    ".zip": "application/zip",
     ".csv": "text/csv",
     ".xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
 }
@@ -37,14 +39,14 @@ def download_books(
     """Send one file of the books, or all of them as `books.zip`."""
     files = _list_files(request, year)
     if name in files:
-        return download(files[name](), f"{year}-{name}", _MEDIA_TYPES[PurePosixPath(name).suffix])
+        return _send(request, files[name](), f"{year}-{name}")
     if name != "books.zip":
         raise NotFoundException
     content = io.BytesIO()
     with ZipFile(content, "w", ZIP_DEFLATED) as archive:
         for path, render in files.items():
             archive.writestr(path, render())
-    return download(content.getvalue(), f"books-{year}.zip", "application/zip")
+    return _send(request, content.getvalue(), f"books-{year}.zip")
 
 
 @get("/reports/{year:int}/accounts/{name:str}", sync_to_thread=True)
@@ -59,7 +61,7 @@ def download_account(
     money = get_context(request).community.read().money
     letter = compose_account_statement(finances.records, money, statement, finances.today)
     pdf = write_pdf(finances.office, letter)
-    return download(pdf, name_file(year, member, statement.name), _MEDIA_TYPES[".pdf"])
+    return _send(request, pdf, name_file(year, member, statement.name))
 
 
 @get("/reports/{year:int}/producers/{name:str}", sync_to_thread=True)
@@ -72,7 +74,7 @@ def download_feed_in(
     file = name_file(year, member, party.name) if party else ""
     if (render := _list_files(request, year).get(f"producers/{file}")) is None:
         raise NotFoundException
-    return download(render(), file, _MEDIA_TYPES[".pdf"])
+    return _send(request, render(), file)
 
 
 @get("/reports/sales/{seller:str}/{name:str}", sync_to_thread=True)
@@ -82,7 +84,16 @@ def download_sales(
     """Send a seller's statement, such as `2026-11.pdf` or `2026.csv`."""
     if (party := get_finances(request).records.parties.get(seller)) is None:
         raise NotFoundException
-    return send_statement(get_context(request), seller, party, name)
+    context = get_context(request)
+    response = send_statement(context, seller, party, name)
+    secure_export(context.folder.path)
+    return response
+
+
+def _send(request: WebRequest, data: bytes, name: str) -> Response[bytes]:
+    """Send a finished file once the copy has the records from which it was made."""
+    secure_export(get_context(request).folder.path)
+    return download(data, name, _MEDIA_TYPES[PurePosixPath(name).suffix])
 
 
 def _list_files(request: WebRequest, year: int) -> dict[str, Callable[[], bytes]]:

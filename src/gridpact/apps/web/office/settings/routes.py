@@ -5,7 +5,6 @@ from __future__ import annotations
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.office.settings import (
     allowances,
-    backups,
     entries,
     general,
     mail,
@@ -15,11 +14,12 @@ from gridpact.apps.web.office.settings import (
     prices,
     unlock,
 )
+from gridpact.apps.web.office.settings.backups import copy_forms, page, schedule, stored
 from gridpact.apps.web.site import Part
 
 
 def build_part(_: Community) -> Part:
-    """Return the section's routes, relative to `/office`, and its backup schedule."""
+    """Return the section's routes, relative to `/office`, and its background work."""
     handlers = [
         *(general.show_general, general.save_general, general.show_file, general.save_file),
         *(general.show_sender, general.save_sender, general.show_payments, general.save_payments),
@@ -28,10 +28,8 @@ def build_part(_: Community) -> Part:
         *(allowances.show_allowance_terms, allowances.save_allowance_terms),
         *(mail.show_mail, mail.save_mail, mail.send_test_mail),
         *(mailbox.show_mailbox, mailbox.save_mailbox, mailbox.fetch_now),
-        *(backups.show_backups, backups.save_schedule, backups.back_up_now),
-        *(backups.download_backup, backups.check_stored_backup, backups.check_uploaded_backup),
-        *(backups.review_restore, backups.release_files),
+        *(*page.HANDLERS, *copy_forms.HANDLERS, *schedule.HANDLERS, *stored.HANDLERS),
         *(news.show_news, news.save_news, news.delete_news),
         *(unlock.show_unlock, unlock.unlock_server),
     ]
-    return Part(handlers, backups.run_schedule)
+    return Part(handlers, schedule.run_schedule)

@@ -1,4 +1,4 @@
-"""To-do items about the settings, backups and the server's disk."""
+"""To-do items about the settings, the copy, backups and the server's disk."""
 
 from __future__ import annotations
 
@@ -6,7 +6,9 @@ import shutil
 import time
 from collections.abc import Iterator
 from datetime import date, datetime, timedelta
+from pathlib import Path
 
+from gridpact.apps.web.office.settings.backups.copy_state import is_holding_back
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.actions.backups.schedule import (
     read_failure,
@@ -19,8 +21,15 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.restore import read_restore
 from gridpact.community.settings import Settings, get_status_on
 from gridpact.community.views.anchoring import check_anchors
+from gridpact.community.views.office_copy import (
+    check_damage,
+    describe_state,
+    list_held_back,
+    list_statuses,
+)
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, join_messages
+from gridpact.node.office_copy.status import CopyStatus
 
 BACKUPS = "/office/settings/backups"
 DAILY_AGE_MAX, MANUAL_AGE_MAX = timedelta(days=2), timedelta(days=7)
@@ -63,7 +72,9 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         tasks.append(Task(title, detail, Message("Check the records"), BACKUPS, "alert", "bad"))
     # Backups are dated by the wall clock, even in a rehearsal.
     wall_time = datetime.fromtimestamp(time.time(), now.tzinfo) if office.is_rehearsal else now
-    tasks += _check_backups(snapshot, wall_time)
+    statuses = list_statuses(office.folder)
+    tasks += _check_copies(office.folder, statuses)
+    tasks += _check_backups(office.folder, wall_time, has_copy=bool(statuses))
     tasks += _check_anchors(snapshot)
     if (free := shutil.disk_usage(office.folder).free) < FREE_BYTES_MIN:
         title = Message("The server's disk is almost full")
@@ -81,18 +92,39 @@ def _check_anchors(snapshot: Snapshot) -> Iterator[Task]:
         yield Task(title, join_messages(" ", *detail), Message("Read the manual"), path, "network")
 
 
-def _check_backups(snapshot: Snapshot, now: datetime) -> Iterator[Task]:
-    folder, action = snapshot.office.folder, Message("Review backups")
+def _check_copies(folder: Path, statuses: list[CopyStatus]) -> Iterator[Task]:
+    action = Message("Review the copy")
+    if not statuses:
+        title, action = Message("There is no copy yet"), Message("Set up the copy")
+        detail = Message(
+            "With a copy on another disk or a WebDAV server, a lost disk loses nothing."
+        )
+        yield Task(title, detail, action, BACKUPS, "shield")
+    for status in statuses:
+        if status.is_retired:
+            title = Message("This folder can no longer act as the office")
+        elif status.state == "diverged":
+            title = Message("The copy has other records")
+        # Files wait for the first copy only. Listing them is slow, so the state is asked first.
+        elif status is statuses[0] and is_holding_back(folder, status) and list_held_back(folder):
+            title = Message("Files are waiting for the copy")
+        elif status.is_stale(time.time()):
+            title = Message("The copy is out of date")
+        else:
+            continue
+        yield Task(title, describe_state(folder, status), action, BACKUPS, "shield", "bad")
+    for finding in check_damage(folder) if any(status.damaged for status in statuses) else ():
+        title, action = Message("Files are damaged"), Message("Review the files")
+        yield Task(title, finding.message, action, f"{BACKUPS}#damage", "alert", "bad")
+
+
+def _check_backups(folder: Path, now: datetime, *, has_copy: bool) -> Iterator[Task]:
+    action = Message("Review backups")
     schedule, last = read_schedule(folder), read_last_backup(folder)
-    is_daily = schedule is not None and schedule.is_daily
+    age_max = DAILY_AGE_MAX if schedule is not None and schedule.is_daily else MANUAL_AGE_MAX
     if failure := read_failure(folder):
         detail = Message("The last attempt was on {time}.", time=failure.time)
         yield Task(Message("The backup failed"), detail, action, BACKUPS, "shield", "bad")
-    elif last is None and not is_daily:
-        title, action = Message("There is no backup yet"), Message("Set up backups")
-        yield Task(
-            title, Message("The server can make one every night."), action, BACKUPS, "shield"
-        )
-    elif last is not None and now - last.made > (DAILY_AGE_MAX if is_daily else MANUAL_AGE_MAX):
+    elif not has_copy and last is not None and now - last.made > age_max:
         detail = Message("The last one is from {day}.", day=last.made.astimezone(now.tzinfo).date())
         yield Task(Message("A backup is overdue"), detail, action, BACKUPS, "shield", "bad")

@@ -1,0 +1,1 @@
+"""The tab for the copy of the records, and for backups."""
