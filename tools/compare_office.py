@@ -4,7 +4,10 @@ The earlier commit builds two communities once: one with a month of readings and
 which all complete months are invoiced. Their last day of November is missing. Each version serves a
 fresh copy, and the script then acts as a member and as the treasurer would in a browser.
 
-Usage: python tools/compare_office.py [--commit bed4719a] [--members 1000] [--keep FOLDER] [--pages]
+With --copy, it measures the copy on a WebDAV server instead, only on this checkout.
+
+Usage: python tools/compare_office.py [--commit bed4719a] [--members 1000] [--keep FOLDER]
+    [--pages | --copy]
 """
 
 from __future__ import annotations
@@ -243,8 +246,9 @@ def main() -> None:
     parser.add_argument("--members", type=int, default=1000)
     parser.add_argument("--keep", type=Path, help="folder that keeps the communities for next time")
     parser.add_argument("--pages", action="store_true", help="skip the imports and the closing")
+    parser.add_argument("--copy", action="store_true", help="measure the copy on a WebDAV server")
     options = parser.parse_args()
-    sizes = ["year"] if options.pages else list(DAYS)
+    sizes = ["year"] if options.pages or options.copy else list(DAYS)
     with tempfile.TemporaryDirectory() as temporary:
         archive = Path(temporary, "earlier.tar")
         git = ["git", "-C", ROOT, "archive", "--output", archive, options.commit, "src"]
@@ -252,13 +256,19 @@ def main() -> None:
         shutil.unpack_archive(archive, temporary)
         old, results = Path(temporary, "src"), {}
         # Otherwise only the earlier commit would compile its modules while it is timed.
-        for source in (old, ROOT / "src"):
+        for source in () if options.copy else (old, ROOT / "src"):
             compileall.compile_dir(source, quiet=1)
         for size in sizes:
             built = (options.keep or Path(temporary)) / options.commit / size / "community"
             if not built.exists():
                 built.parent.mkdir(parents=True, exist_ok=True)
                 run_python(old, "-c", BUILD, built, DAYS[size], options.members, LAST_DAY)
+            if options.copy:
+                sys.path.insert(0, str(ROOT))  # The servers are those of the tests.
+                from tools.measure_copy import measure_copy
+
+                measure_copy(built, LAST_DAY, write_day(options.members, 0))
+                return
             for version, source in (("old", old), ("new", ROOT / "src")):
                 steps = {"full": size == "year", "only_pages": options.pages}
                 results[version, size] = measure(source, old, built, options.members, **steps)
