@@ -124,7 +124,7 @@ class Sequence:
         self.released = set()
         """The references whose payout the treasurer has confirmed at some time."""
         self.uploaded_files, self.mandates, self.returned = set(), {}, []
-        self.seed = seed
+        self.seed, self.accounts = seed, AccountChecker(self.folder)
         self.set_up()
 
     def set_up(self):
@@ -340,7 +340,7 @@ class Sequence:
                 refunds = [item.reference for item in amounts if item.open_cents < 0]
             self.run(lambda office: bookings.confirm_refunds(office, refunds))
             self.released.update(refunds)
-        self.run(lambda office: prepare(office, datetime.combine(self.today, time(9), UTC)))
+        self.prepare_sepa_files()
         known = len(self.entries)
         for path in sorted(set(self.folder.glob("payments/*.xml")) - self.uploaded_files):
             self.uploaded_files.add(path)
@@ -355,6 +355,9 @@ class Sequence:
                 if transaction.cents < 0 and self.released.isdisjoint(transaction.parts):
                     self.check_no_arrears(transaction.iban)
         self.today += timedelta(days=self.rng.choice([1, 16]))
+
+    def prepare_sepa_files(self):
+        self.run(lambda office: prepare(office, datetime.combine(self.today, time(9), UTC)))
 
     def transfer(self):
         """Let a member pay an invoice: exactly, in part, too much, twice or by a wrong name."""
@@ -725,6 +728,11 @@ class Sequence:
         return [*energy, *money, *closing, self.cancel_document]
 
 
+def fake_pdf(document, *_, **__):
+    """Return bytes that differ for every document, as its PDF would."""
+    return b"%PDF " + repr(document).encode()
+
+
 def run_sequence(seed, counts, kind=Sequence, *, render=False):
     """Run one seed and add its events to `counts`.
 
@@ -733,11 +741,8 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
     """
     with tempfile.TemporaryDirectory() as home, ExitStack() as stack:
         if not render:
-            stack.enter_context(
-                patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
-            )
+            stack.enter_context(patch("gridpact.community.periods.pdf_files.write_pdf", fake_pdf))
         sequence, history = kind(seed, Path(home), counts), []
-        accounts = AccountChecker(sequence.folder)
         try:
             for _ in range(kind.steps):
                 event = sequence.rng.choice(sequence.list_events())
@@ -745,9 +750,9 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
                 sequence.pass_time()
                 event()
                 sequence.check_step()
-                accounts.check()
+                sequence.accounts.check()
             sequence.finish()
-            accounts.check()
+            sequence.accounts.check()
         except Exception as error:
             error.add_note(f"seed {seed}, after: {', '.join(history)}")
             for line in sequence.log:
