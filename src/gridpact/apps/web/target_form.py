@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 
 from gridpact.apps.web.forms import Form
@@ -28,8 +27,6 @@ def read_target(form: Form, stored: Target | None = None) -> Target | None:
     """
     address = form.read_text(ADDRESS, required=True, max_length=LENGTH_MAX)
     form.values[ADDRESS] = "" if "@" in address else address  # It may contain a password.
-    # A login in the address is not shown again, even if the form is rejected.
-    form.values[ADDRESS] = re.sub(r"://[^/]*@", "://", address)
     user = form.read_text(USER)
     form.read_text(PASSWORD, max_length=LENGTH_MAX)
     if not form.errors.keys().isdisjoint({ADDRESS, USER, PASSWORD}):

@@ -67,7 +67,7 @@ def copy_now(request: WebRequest) -> Response[Any]:
     def work(_: Progress) -> JobResult:
         update_target(folder, checks=True)
         if failures := check_target(folder):
-            raise build_stop(failures[0].code, [Problem("", failures[0].message)])
+            raise build_stop("copy_behind", [Problem("", failures[0].message)])
         with lock_folder(folder):
             rename_free_files(folder)
         return JobResult(Message("The copy is current."), findings=check_damage(folder))
