@@ -105,7 +105,8 @@ def extract_copy(folder: Path, find_reader: FindReader, target: Path) -> Generat
         except InputError as error:
             head = read_own_copy(folder)
             write_files(read_copy(store, head, find_reader(head)), aside, is_record)
-            texts = ["No generation is good, so a takeover would fail.", *error.problems[1:]]
+            summary = Problem("", "No generation is good, so a takeover would fail.")
+            texts = [summary, *error.problems[1:]]
             return Generation(head, True, list_findings("copy_damaged", Level.WARNING, texts))
 
 
