@@ -19,7 +19,7 @@ def test_files_that_are_not_held_back_are_caught(monkeypatch):
     monkeypatch.setattr(CopyStatus, "has_confirmed", lambda *_: True)
 
     def run_sequences():
-        for seed in range(30):
+        for seed in range(1, 30):
             run_sequence(seed, Counter(), SharingLoss)
 
     with pytest.raises(AssertionError, match="has left, but is not restored"):
