@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from gridpact.community.targets.types import TargetError
-from gridpact.core.files import OWNER_ONLY, sync_folder, write_durably
+from gridpact.core.files import OWNER_ONLY, PARTIAL, beside, sync_folder, write_durably
 from gridpact.core.text.translation import Message
 
 
@@ -40,7 +40,13 @@ class FolderStorage:
     def write(self, path: str, data: bytes) -> None:
         """Create a file."""
         with self._explain_errors():
-            write_durably(self._root / path, data, OWNER_ONLY)
+            # Half a head would look like a damaged newest generation.
+            temporary = beside(self._root / path, PARTIAL)
+            try:
+                write_durably(temporary, data, OWNER_ONLY)
+                temporary.replace(self._root / path)
+            finally:
+                temporary.unlink(missing_ok=True)
 
     def sync(self, folder: str) -> None:
         """Make the names of a folder's new files durable."""

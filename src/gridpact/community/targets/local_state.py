@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from gridpact.community.targets.types import Target
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import sync_folder
 from gridpact.core.text.stored_messages import decode_message, encode_message
 from gridpact.core.text.translation import Message
@@ -37,8 +38,13 @@ class Failure(NamedTuple):
 
 
 def read_choice(folder: Path) -> Choice | None:
-    """Return the community's target, or None if it has none."""
-    return CopyStore(folder, b"", FOLDER).read_state(CHOICE, Choice)
+    """Return the community's target, or None; raise InputError if its file is damaged."""
+    path = folder / FOLDER / CHOICE
+    is_chosen, choice = path.exists(), CopyStore(folder, b"", FOLDER).read_state(CHOICE, Choice)
+    if is_chosen and choice is None and path.exists():
+        text = Message("The file is damaged. Delete it, and choose the target again.")
+        raise InputError([Problem(str(path), text)])
+    return choice
 
 
 def open_local_store(folder: Path, choice: Choice) -> CopyStore:

@@ -51,6 +51,8 @@ COPY_KEY, CHECKED = "key.json", "checked.json"
 """Files of the local store: the key that makes copies, and the day of the last daily check."""
 NEXT_KEY = "next-key.json"
 """A new key for copies, until the target has the first one that it has made."""
+SAMPLE_PARTS = 256
+"""Number of parts that are read back each day, unless the whole copy would take over a month."""
 POLL_S = 20.0
 PAUSE_FACTOR = 9
 """A market's ledger changes all day, and copying a large one gets a tenth of a processor."""
@@ -300,8 +302,9 @@ def _prune(store: CopyStore, remote: TargetStore, names: Sequence[str]) -> None:
 
 def _verify_sample(remote: TargetStore) -> None:
     """Read another share of the parts back each day, since all generations have the same ones."""
-    share = read_today().toordinal() % GENERATION_DAYS
-    remote.verify_parts([n for n in remote.stored if int(n[:8], 16) % GENERATION_DAYS == share])
+    days = min(GENERATION_DAYS, 1 + len(remote.stored) // SAMPLE_PARTS)
+    share = read_today().toordinal() % days
+    remote.verify_parts([name for name in remote.stored if int(name[:8], 16) % days == share])
 
 
 def _list_parts(remote: TargetStore, heads: Sequence[SignedHead]) -> set[str]:
