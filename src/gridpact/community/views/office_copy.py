@@ -342,4 +342,4 @@ def describe_copy(folder: Path) -> list[str]:
 
 def format_time(head: Head) -> str:
     """Return the time at which a copy was made, in this computer's time zone."""
-    return f"{head.made.astimezone():%Y-%m-%d %H:%M}"
+    return f"{head.made.astimezone():%Y-%m-%d %H:%M %Z}"
