@@ -21,6 +21,7 @@ LEDGER_LAYERS = (
     "allowances",
     "anchoring",
     # procedures that span several features
+    "oversight",
     "governance",
     "accounts",
     "billing",

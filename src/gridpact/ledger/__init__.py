@@ -6,8 +6,8 @@ The folders form layers. Each imports only from those that are listed before it:
 - A real community's records: `days`, `policy`.
 - Features with their own transactions and state entries: `grid`, `supply`, `limits`, `goods`,
   `certificates`, `allowances`, `anchoring`.
-- Procedures that span several features: `governance`, `accounts`, `billing`, `archive`,
-  `succession`.
+- Procedures that span several features: `oversight`, `governance`, `accounts`, `billing`,
+  `archive`, `succession`.
 - The state machine that runs all of them: `execution`, `app`.
 """
 

@@ -65,12 +65,12 @@ def report_readings(context: Context) -> Iterator[Step]:
         is_late = context.now_s >= due_s
         owners = [owner for owner in owners if is_late or _has_file(view, plan, owner)]
         for meter in list_meter_days(view, plan, owners):
-            if (file := meter.find_billed_file()) is not None:
+            if (file := meter.find_billed_file()) is not None and not meter.awaits_witness():
                 if not _is_reported(meter, file):
                     batch = meter.build_file_batch(file)
                     yield build_report(meter, plan.day.start_s, batch, "report", None)
             elif is_late:
-                for first_s, batch in meter.list_estimates():
+                for first_s, batch in meter.list_late_batches():
                     yield build_report(meter, first_s, batch, "estimate", deadline_s)
 
 

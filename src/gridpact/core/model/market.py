@@ -38,6 +38,8 @@ class Role(IntFlag):
     ALLOWANCE_AUTHORITY = 1024
     PRICE_AUTHORITY = 2048
     """Sets tariffs and network fees."""
+    WITNESS = 4096
+    """Marks the first witness in a genesis file. It permits nothing; proposals name later ones."""
 
 
 class Phase(IntEnum):

@@ -509,6 +509,16 @@ class Verdict(IntEnum):
     APPROVER_WRONG = 323
     """Only an active validator that has never run the office may approve a booking."""
 
+    # 380 to 383: the partners' oversight.
+    WITNESS_WRONG = 380
+    """There is no witness, the sender or the key is not the witness's, or it cannot be named."""
+    READINGS_CHANGED = 381
+    """A member has other readings on that day than the validator has seen, or takes no part."""
+    READINGS_UNCONFIRMED = 382
+    """Some readings of the day are neither confirmed by the witness nor released."""
+    VAT_WRONG = 383
+    """The dates of the VAT statuses do not exist, or are not in ascending order."""
+
     # 375 and 376: the communities of a parent chain.
     COMMUNITY_WRONG = 375
     """This is no parent chain, or the change does not fit the community's present admission."""

@@ -60,6 +60,7 @@ from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.timetable import find_plan, schedule_key
 from gridpact.ledger.rules.tracing_accuracy import CarbonChecks, accuracy_key, compute_accuracy
 from gridpact.ledger.rules.transactions import MovePhase, RaiseRules
+from gridpact.ledger.rules.witness import WITNESS, Witness, list_first_witnesses
 from gridpact.ledger.succession.types import IMPORT, PendingImport
 
 __all__ = [
@@ -154,6 +155,8 @@ class Application(Executor):
             draft.put(party_key(party.party), Party(party.public_key, party.roles, 0, 0))
         for terms in self.genesis.terms:
             store_terms(draft, terms)
+        for name in list_first_witnesses(self.genesis):
+            draft.put(WITNESS, Witness(name))
         if self.genesis.succession is not None:
             draft.put(IMPORT, PendingImport(self.genesis.succession.root, 0))
         draft.commit()

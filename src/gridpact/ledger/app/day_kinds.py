@@ -5,7 +5,7 @@ from __future__ import annotations
 from gridpact.core.model import Role
 from gridpact.ledger.accounts import member_keys
 from gridpact.ledger.billing import day_bills, ending, invoices
-from gridpact.ledger.days import memberships, readings
+from gridpact.ledger.days import memberships
 from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
 from gridpact.ledger.days.pairs import PAIRED_DAY, PairedDay
 from gridpact.ledger.days.trading import DayPrices, TradedDay
@@ -20,6 +20,7 @@ from gridpact.ledger.days.types import (
     Membership,
 )
 from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.oversight import notices
 from gridpact.ledger.rules.interfaces import KindRule
 from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot
 from gridpact.ledger.rules.transactions import Kind
@@ -29,12 +30,12 @@ DAY_KINDS: dict[int, KindRule] = {
     Kind.MEMBERSHIP: KindRule(
         Role.OPERATOR,
         memberships.set_membership,
-        effect=memberships.apply_membership,
+        effect=notices.apply_membership,
         rank=58,
         since=5,
     ),
-    Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_day, since=5),
-    Kind.MARKED_DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_marked_day, since=6),
+    Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, notices.report_day, since=5),
+    Kind.MARKED_DAY_ENERGY: KindRule(Role.METERING_OPERATOR, notices.report_marked_day, since=6),
     Kind.BILL_DAY: KindRule(
         Role.OPERATOR, day_bills.bill_day, effect=day_bills.apply_bill_day, rank=88, since=6
     ),

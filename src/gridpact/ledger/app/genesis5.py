@@ -9,8 +9,9 @@ from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules import genesis as now
 from gridpact.ledger.rules.fulfilment import FULFILMENT_SINCE
 from gridpact.ledger.rules.genesis import Rehearsal, Seat, Succession, list_seat_problems
-from gridpact.ledger.rules.terms import MarketTerms
+from gridpact.ledger.rules.terms import MarketTerms, ReadingSource
 from gridpact.ledger.rules.terms_changes import list_terms_problems
+from gridpact.ledger.rules.witness import VALIDATORS_MIN, list_first_witnesses
 
 VERSION = 5
 FIRST_RULES = 6
@@ -50,6 +51,14 @@ def list_problems(genesis: now.Genesis) -> list[str]:
             problems.append(
                 f"market {market.market}: the register deviations needs the mechanism microgrid, "
                 f"the register scores, terms and app_version {FULFILMENT_SINCE}; remove it"
+            )
+    if witnesses := list_first_witnesses(genesis):
+        has_files = [terms.readings for terms in genesis.terms] == [ReadingSource.METERING_OPERATOR]
+        is_partner = len(witnesses) == 1 and witnesses[0] in names[1:]
+        if not (has_files and is_partner and len(names) >= VALIDATORS_MIN):
+            problems.append(
+                f"parties: the witness must be one partner among at least {VALIDATORS_MIN} "
+                "validators, and needs the term readings=files"
             )
     markets = {market.market: market for market in genesis.markets}
     for terms in genesis.terms:

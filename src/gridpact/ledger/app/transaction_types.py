@@ -30,6 +30,8 @@ from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS, GOVERNANCE_LEA
 from gridpact.ledger.grid.handlers import GRID_KINDS, GRID_LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
+from gridpact.ledger.oversight import confirmations
+from gridpact.ledger.oversight.transactions import OVERSIGHT_KINDS, OVERSIGHT_LEAVES
 from gridpact.ledger.rules import (
     cancellation,
     carbon_allocation,
@@ -183,7 +185,7 @@ CORE_KINDS: dict[int, KindRule] = {
     Kind.CANCEL: KindRule(Role.MEMBER, cancellation.cancel_order),
     Kind.PHASE: KindRule(Role.OPERATOR | Role.VALIDATOR, phases.move_phase),
     Kind.BARRIER: KindRule(Role.OPERATOR, phases.pass_barrier, since=5),
-    Kind.READING_BATCH: KindRule(Role.METER | Role.METERING_OPERATOR, readings.report_batch),
+    Kind.READING_BATCH: KindRule(Role.METER | Role.METERING_OPERATOR, confirmations.report_batch),
     Kind.READING: KindRule(Role.METER | Role.METERING_OPERATOR, readings.report_reading),
     Kind.MEMBER_CARBON: KindRule(
         Role.OPERATOR | Role.GRID_COMPANY,
@@ -232,6 +234,7 @@ REGISTER_KINDS = (
     GOVERNANCE_KINDS,
     GRID_KINDS,
     LIMIT_KINDS,
+    OVERSIGHT_KINDS,
     SEAT_KEY_KINDS,
     SUCCESSION_KINDS,
     SUPPLY_KINDS,
@@ -260,6 +263,7 @@ REGISTER_LEAVES = (
     GOVERNANCE_LEAVES,
     GRID_LEAVES,
     LIMIT_LEAVES,
+    OVERSIGHT_LEAVES,
     (RETIRED_KEYS_LEAF,),
     SUCCESSION_LEAVES,
     SUPPLY_LEAVES,

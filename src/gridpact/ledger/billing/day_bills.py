@@ -52,6 +52,8 @@ from gridpact.ledger.days.types import (
     member_day_key,
 )
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.oversight.confirmations import find_provenance, record_provenance
+from gridpact.ledger.oversight.notices import has_oversight, note_feed_in
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.fulfilment import FULFILMENT_SINCE
 from gridpact.ledger.rules.genesis import Market
@@ -93,8 +95,8 @@ def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
 
     From rules 7, it also makes the day's certificates match the readings that are billed.
 
-    Rejections: DAY_ENDED, DAY_NOT_FINAL, DAY_UNBALANCED if the members' records contradict the
-    slots' totals, BILL_ISSUED, OVERFLOW.
+    Rejections: DAY_ENDED, DAY_NOT_FINAL, READINGS_UNCONFIRMED, DAY_UNBALANCED if the members'
+    records contradict the slots' totals, BILL_ISSUED, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     readings = _read_final_day(draft, market, body.day)
@@ -102,6 +104,8 @@ def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
         return readings
     if _hash_inputs(draft, body.market, readings) == readings.prices.billed_inputs:
         return Verdict.ACCEPTED
+    if (provenance := find_provenance(draft, body.market, body.day)) is None:
+        return Verdict.READINGS_UNCONFIRMED
     divided, slots = divide_day(draft, market, readings), readings.prices.slots
     if _sum_bought_wh(divided.settled, len(slots)) != [slot.shared_wh for slot in slots]:
         return Verdict.DAY_UNBALANCED
@@ -122,6 +126,14 @@ def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
     if verdict == Verdict.ACCEPTED:
         refund_unbacked_sales(claimed.rules, draft, body.market, body.day)
         follow_billed_day(claimed, body.market, body.day, counted)
+        record_provenance(draft, body.period, provenance)
+        # Where devices are billed, no imported readings have shown a new producer before.
+        for owner in divided.corrected if has_oversight(claimed.rules, draft) else ():
+            if (
+                day := draft.get(member_day_key(owner, body.market, body.day), MemberDay)
+            ) is not None:
+                points = [point.point for point in day.points if point.given_wh]
+                note_feed_in(claimed, body.market, body.day, owner, points)
     return verdict
 
 

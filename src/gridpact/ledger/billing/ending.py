@@ -7,6 +7,7 @@ import msgspec
 from gridpact.core.model import Verdict
 from gridpact.ledger.billing.day_bills import check_billed
 from gridpact.ledger.certificates.keys import PLANT_DAY, SLOT_TRADES
+from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.days.goods import GOODS_DAY
 from gridpact.ledger.days.memberships import keeps_days
 from gridpact.ledger.days.pairs import PAIRED_DAY
@@ -49,6 +50,7 @@ def apply_end(claimed: DeferredContext, body: EndDay, _: None) -> Verdict:
         "member-day",
         "traded-day",
         "fulfilment",
+        CHECK,
         PAIRED_DAY,
         GOODS_DAY,
         SLOT_TRADES,

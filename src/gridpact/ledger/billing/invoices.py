@@ -14,9 +14,12 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import account_key
 from gridpact.ledger.limits.check import begin_check
+from gridpact.ledger.oversight.notices import note_manual_rows
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.ledger.rules.terms import is_date
+from gridpact.ledger.rules.witness import get_witness
 from gridpact.ledger.supply.bills import parse_seller
 
 
@@ -34,9 +37,13 @@ def apply_documents(claimed: DeferredContext, body: IssueDocuments, payload: Iss
 
     A bill from a seller counts in that seller's own sequence of documents.
 
-    Rejections: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, UNKNOWN_PARTY, APPROVAL_MISSING, OVERFLOW.
+    Rejections: READINGS_UNCONFIRMED, BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, UNKNOWN_PARTY,
+    APPROVAL_MISSING, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
+    # Slots put their amounts on daily bills, whether or not the witness has confirmed them.
+    if get_witness(draft) and is_date(body.period):
+        return Verdict.READINGS_UNCONFIRMED
     has_sellers = claimed.rules.mechanism(body.market).has_supply_contracts(market)
     seller = parse_seller(body.period) if has_sellers else ""
     key = count_key(body.market, seller)
@@ -70,6 +77,7 @@ def apply_documents(claimed: DeferredContext, body: IssueDocuments, payload: Iss
         postings.close()
     if check:
         check.store(draft)
+        note_manual_rows(claimed, body.market, check.manual_rows)
     draft.put(issued_key(body.participant, body.period), payload)
     draft.put(key, DocumentCount(count.issued + len(payload.documents)))
     return Verdict.ACCEPTED

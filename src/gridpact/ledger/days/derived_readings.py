@@ -12,6 +12,7 @@ from typing import NamedTuple, cast
 
 from gridpact.core.model import Phase, Quality, Reading, SlotReadings, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.days.checks import read_check
 from gridpact.ledger.days.day_files import DayFile, find_reference_points, read_day_file, sum_points
 from gridpact.ledger.days.types import MarkedPoint
 from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_key
@@ -25,6 +26,7 @@ from gridpact.ledger.rules.terms import (
 )
 from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import BatchPayload, SlotReading
+from gridpact.ledger.rules.witness import get_witness
 
 BILLED = "readings"
 FILES_WAIT_S = 50 * SECONDS_PER_DAY
@@ -70,9 +72,22 @@ class MeterDay(NamedTuple):
         file = self.read_file() if self.bills_files else None
         return file if file is not None and file.is_complete else None
 
+    def awaits_witness(self) -> bool:
+        """Return whether there is a witness, and the member's readings are not accepted yet."""
+        if not get_witness(self.state):
+            return False
+        member = read_check(self.state, self.plan.market.market, self.owner, self.plan.day.day)
+        return member.file is not None and not member.is_accepted
+
     def build_file_batch(self, file: DayFile) -> BatchPayload:
         """Return the readings of all slots of the day, from a complete file."""
         return BatchPayload(compute_file_version(file), self._sum_by_slot(file.points))
+
+    def list_late_batches(self) -> list[tuple[int, BatchPayload]]:
+        """Return the batches that fill the gaps after the wait: the file, or else estimates."""
+        if (file := self.find_billed_file()) is None:
+            return self.list_estimates()
+        return [(self.plan.day.start_s, self.build_file_batch(file))] if self.list_gaps() else []
 
     def list_estimates(self) -> list[tuple[int, BatchPayload]]:
         """Return the first slot's start and the estimates for each run of slots without reading."""
@@ -151,11 +166,13 @@ def compute_estimates_due_s(
     """Return the time from which a delivered day's gaps are estimated, as it stands at `now_s`.
 
     Args:
-        owners: all members, since one missing file holds the whole day.
+        owners: all members, since one missing or unconfirmed file holds the whole day.
     """
     deadline_s, last_s = plan.readings_deadline_s, plan.day.end_s + FILES_WAIT_S
     may_wait = deadline_s <= now_s < last_s and plan.day.count(Phase.METERED) < plan.day.slots
     if not (may_wait and waits_for_files(get_day_terms(state, plan))):
         return deadline_s
-    files = (meter.read_file() for meter in list_meter_days(state, plan, owners))
-    return last_s if any(file is not None and file.missing for file in files) else deadline_s
+    for meter in list_meter_days(state, plan, owners):
+        if ((file := meter.read_file()) is not None and file.missing) or meter.awaits_witness():
+            return last_s
+    return deadline_s

@@ -37,9 +37,13 @@ from gridpact.ledger.rules.transactions import (
     ReportBatch,
     SetDayTariff,
 )
+from gridpact.ledger.rules.witness import get_witness
 
 DRIFT_MAX_S = DAY_MAX_S - SECONDS_PER_DAY
 """Largest distance of a day's end from the time of day at which its terms started."""
+_READING_KINDS = frozenset(
+    (Kind.READING, Kind.READING_BATCH, Kind.CORRECT_READING, Kind.DEVICE_READINGS)
+)
 
 
 class Submission(NamedTuple):
@@ -66,7 +70,9 @@ def check_duty_key(sent: Submission, kind: int, body: Wire, payload: Wire | None
 
     Rejections: DUTY_KEY_FORBIDDEN, NOT_DERIVED.
     """
-    if not is_restricted(sent.rules, sent.draft, sent.sender):
+    # With a witness, the office too may give slots only the readings that follow from the files.
+    is_witnessed = kind in _READING_KINDS and get_witness(sent.draft)
+    if not (is_witnessed or is_restricted(sent.rules, sent.draft, sent.sender)):
         return Verdict.ACCEPTED
     # Only the office can make a validator a member, which then acts for its own account.
     if sent.rules.kinds[kind].roles == Role.MEMBER:
@@ -118,11 +124,12 @@ def _is_derived_batch(sent: Submission, body: ReportBatch, payload: BatchPayload
     meter = next((meter for meter in meters if meter.meter == body.meter), None)
     if meter is None:
         return False
-    if (file := meter.find_billed_file()) is not None:
+    file = meter.find_billed_file()
+    if file is not None and not meter.awaits_witness():
         return (body.first_start_s, payload) == (plan.day.start_s, meter.build_file_batch(file))
     owners = map(owner_of, draft.group("metering"))
     is_due = sent.time_s >= compute_estimates_due_s(draft, plan, owners, sent.time_s)
-    return is_due and (body.first_start_s, payload) in meter.list_estimates()
+    return is_due and (body.first_start_s, payload) in meter.list_late_batches()
 
 
 def _is_due_carbon(sent: Submission, body: AllotMemberCarbon | AllotSlotCarbon, _: object) -> bool:
@@ -181,10 +188,14 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.PROPOSE: None,
     Kind.PROPOSE_POLICY: None,
     Kind.PROPOSE_COMMUNITY: None,
+    Kind.PROPOSE_OVERSIGHT: None,
     Kind.VOTE: None,
     Kind.ENACT: None,
     Kind.REQUEST_KEY: None,
     Kind.DECIDE_APPROVAL: None,
+    Kind.CONFIRM_READINGS: None,
+    Kind.RELEASE_READINGS: None,
+    Kind.ACKNOWLEDGE_NOTICES: None,
     # A validator's statements about itself and its work.
     Kind.TAKE_SEAT: None,
     Kind.CONFIRM_ELECTION: None,

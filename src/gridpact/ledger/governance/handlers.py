@@ -23,6 +23,12 @@ from gridpact.ledger.governance.communities import (
     find_community_obstacle,
     find_community_proposal,
 )
+from gridpact.ledger.governance.oversight import (
+    attach_oversight,
+    declare_vat,
+    enter_oversight,
+    find_oversight_obstacle,
+)
 from gridpact.ledger.governance.policy_checks import (
     find_policy_obstacle,
     list_fee_problems,
@@ -68,6 +74,16 @@ from gridpact.ledger.policy.office import (
     list_policy_proposals,
     list_takeovers,
 )
+from gridpact.ledger.policy.oversight import (
+    AGREED_VAT,
+    OVERSIGHT_PROPOSALS,
+    OversightChanges,
+    OversightProposals,
+    ProposeOversight,
+    VatTable,
+    find_oversight_proposal,
+    list_oversight_proposals,
+)
 from gridpact.ledger.rules.elections import get_weights, keeps_voters
 from gridpact.ledger.rules.essential_roles import read_parties
 from gridpact.ledger.rules.interfaces import Call, KindRule
@@ -90,6 +106,7 @@ from gridpact.ledger.rules.seats import (
 )
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.transactions import Claim, Kind, RotateKey
+from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
 
 LIFETIME_MAX_S = 366 * SECONDS_PER_DAY
 OPEN_MAX = 8
@@ -140,6 +157,23 @@ def propose_community(call: Call, body: ProposeCommunity, _: None) -> Verdict:
     if obstacle := find_community_obstacle(call.rules.genesis, call.draft, body.changes):
         return obstacle.verdict
     attach_community(call.draft, _add_proposal(call, request), body.changes)
+    return Verdict.ACCEPTED
+
+
+def propose_oversight(call: Call, body: ProposeOversight, _: None) -> Verdict:
+    """Open a proposal on the witness or the VAT status, which is voted on like any other.
+
+    Rejections: NOT_A_VALIDATOR, PROPOSAL_WRONG, TOO_MANY_PROPOSALS, and those of
+    `find_oversight_obstacle`.
+    """
+    request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
+    if (verdict := _check_request(call, request)) != Verdict.ACCEPTED:
+        return verdict
+    if obstacle := find_oversight_obstacle(
+        call.rules.genesis, call.draft, body.changes, call.time_s
+    ):
+        return obstacle.verdict
+    attach_oversight(call.draft, _add_proposal(call, request), body.changes)
     return Verdict.ACCEPTED
 
 
@@ -228,8 +262,8 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     Its changes are checked again, since the state may have changed after the proposal was made.
 
     Rejections: NOT_A_VALIDATOR, PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING,
-    and those of `find_obstacle`; for the office's policy those of `find_policy_obstacle`; for a
-    parent chain's community those of `find_community_obstacle`.
+    and those of `find_obstacle`; for an attached part those of `find_policy_obstacle`,
+    `find_oversight_obstacle` or `find_community_obstacle`.
     """
     draft, changes = call.draft, body.changes
     seats = get_seats(call.rules.genesis, draft)
@@ -246,6 +280,8 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         return Verdict.APPROVALS_MISSING
     if attached := find_policy_proposal(draft, body.number):
         return _enact_policy(call, proposal, attached.changes)
+    if oversight := find_oversight_proposal(draft, body.number):
+        return _enact_oversight(call, proposal, oversight.changes)
     if child := find_community_proposal(draft, body.number):
         return _enact_community(call, proposal, child.changes)
     if obstacle := find_obstacle(call.rules, draft, read_parties(draft), changes):
@@ -284,6 +320,20 @@ def _enact_policy(call: Call, proposal: ChangeProposal, changes: PolicyChanges) 
     # A table replaces all fees, so a rival that was drafted earlier would undo this one.
     rivals = {item.number for item in list_policy_proposals(draft) if item.changes.values.fees}
     for other in list_proposals(draft) if changes.values.fees else ():
+        if other.is_open(call.time_s) and other.number in rivals:
+            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
+    return Verdict.ACCEPTED
+
+
+def _enact_oversight(call: Call, proposal: ChangeProposal, changes: OversightChanges) -> Verdict:
+    draft = call.draft
+    if obstacle := find_oversight_obstacle(call.rules.genesis, draft, changes, call.time_s):
+        return obstacle.verdict
+    enter_oversight(draft, changes)
+    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
+    # A table replaces all statuses, so a rival that was drafted earlier would undo this one.
+    rivals = {item.number for item in list_oversight_proposals(draft) if item.changes.vat}
+    for other in list_proposals(draft) if changes.vat else ():
         if other.is_open(call.time_s) and other.number in rivals:
             _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
@@ -369,6 +419,8 @@ GOVERNANCE_KINDS: dict[int, KindRule] = {
     Kind.PROPOSE_POLICY: KindRule(_ANYBODY, propose_policy, since=SEPARATION_SINCE),
     Kind.PROPOSE_COMMUNITY: KindRule(_ANYBODY, propose_community, since=COMMUNITIES_SINCE),
     Kind.DECLARE_FEES: KindRule(Role.OPERATOR, declare_fees, since=SEPARATION_SINCE),
+    Kind.PROPOSE_OVERSIGHT: KindRule(_ANYBODY, propose_oversight, since=OVERSIGHT_SINCE),
+    Kind.DECLARE_VAT: KindRule(Role.OPERATOR, declare_vat, since=OVERSIGHT_SINCE),
 }
 GOVERNANCE_LEAVES = (
     Leaf(PROPOSALS, Proposals, Privacy.PUBLIC),
@@ -376,4 +428,6 @@ GOVERNANCE_LEAVES = (
     Leaf(POLICY, OfficePolicy, Privacy.PUBLIC),
     Leaf(POLICY_PROPOSALS, PolicyProposals, Privacy.PUBLIC),
     Leaf(TAKEOVERS, Takeovers, Privacy.PUBLIC),
+    Leaf(AGREED_VAT, VatTable, Privacy.PUBLIC),
+    Leaf(OVERSIGHT_PROPOSALS, OversightProposals, Privacy.PUBLIC),
 )

@@ -14,8 +14,9 @@ from gridpact.ledger.rules.genesis import Seat, list_seat_problems
 from gridpact.ledger.rules.interfaces import Rules, rules_version
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import Seats, compute_threshold, get_seats
-from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.rules.terms import ReadingSource, StateReader
 from gridpact.ledger.rules.terms_changes import list_terms_problems, validate_start
+from gridpact.ledger.rules.witness import get_witness
 
 SEATS_MAX = 100
 """Maximum number of active and joining validators."""
@@ -76,7 +77,7 @@ def find_obstacle(
 
     Rejections: PROPOSAL_WRONG if nothing changes, RULES_VERSION_WRONG, and depending on the changes
     UNKNOWN_MARKET, TERMS_WRONG, TERMS_TOO_LATE, UNKNOWN_PARTY, ALREADY_REGISTERED, KEY_FOREIGN,
-    NOT_A_VALIDATOR, SEAT_WRONG, ROLE_VACANT.
+    NOT_A_VALIDATOR, SEAT_WRONG, ROLE_VACANT, WITNESS_WRONG.
     """
     seats = get_seats(rules.genesis, state)
     if changes == NO_CHANGES:
@@ -110,6 +111,8 @@ def _check_terms(rules: Rules, state: StateReader, changes: Changes) -> Iterator
             return
         for text in list_terms_problems(terms, market, rules.mechanism(terms.market)):
             yield Obstacle(Verdict.TERMS_WRONG, text)
+        if get_witness(state) and terms.readings != ReadingSource.METERING_OPERATOR:
+            yield Obstacle(Verdict.WITNESS_WRONG, "a witness needs readings=files; remove it first")
         verdict = validate_start(state, market, terms)
         if verdict == Verdict.TERMS_TOO_LATE:
             yield Obstacle(verdict, f"{terms.first_day} has already opened; propose a later day")

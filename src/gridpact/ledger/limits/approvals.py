@@ -36,13 +36,18 @@ def list_approvers(genesis: Genesis, state: StateReader) -> list[str]:
     return [name for name in get_seats(genesis, state).list_active() if name not in own]
 
 
-def count_missing_approvals(genesis: Genesis, state: StateReader, request: ApprovalRequest) -> int:
-    """Return the number of approvals that a request still needs from today's validators."""
+def count_needed_approvals(genesis: Genesis, state: StateReader) -> int:
+    """Return the number of partners that must agree to an approval, a release or a notice."""
     active = get_seats(genesis, state).list_active()
     # Once the office's node has left, any one validator may be its replacement.
-    needed = 1 if list_office_validators(genesis, state)[-1] in active else 2
+    return 1 if list_office_validators(genesis, state)[-1] in active else 2
+
+
+def count_missing_approvals(genesis: Genesis, state: StateReader, request: ApprovalRequest) -> int:
+    """Return the number of approvals that a request still needs from today's validators."""
     approvers = set(list_approvers(genesis, state)) - {request.requester}
-    return max(0, needed - len(approvers.intersection(request.approvals)))
+    given = len(approvers.intersection(request.approvals))
+    return max(0, count_needed_approvals(genesis, state) - given)
 
 
 def is_rejected(genesis: Genesis, state: StateReader, request: ApprovalRequest) -> bool:

@@ -25,7 +25,7 @@ from gridpact.ledger.limits.explanation import (
     explain_transfer,
     is_same_day,
 )
-from gridpact.ledger.limits.tally import add_vat, find_implausible
+from gridpact.ledger.limits.tally import VAT_MAX_PERMILLE, add_vat, find_implausible
 from gridpact.ledger.limits.types import (
     OPENING_BALANCE,
     PERIOD_S,
@@ -46,10 +46,13 @@ from gridpact.ledger.policy.office import (
     get_fees,
     get_limit_nano,
 )
+from gridpact.ledger.policy.oversight import find_vat_permille, get_vat
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import DeferredContext
+from gridpact.ledger.rules.keys import RULES, RulesInForce
 from gridpact.ledger.rules.seats import separates_duties
 from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
 from gridpact.ledger.supply.bills import parse_seller
 
 FEE_DAYS = 400
@@ -78,6 +81,14 @@ class Excess(NamedTuple):
         )
 
 
+class ManualRows(NamedTuple):
+    """The amounts on a member's documents that nothing explains, and that nobody has approved."""
+
+    added_nano: int
+    recent_nano: int
+    """Their sum within `PERIOD_S`, including `added_nano`."""
+
+
 class LimitCheck:
     """Checks a sequence of bookings at one time. It writes nothing before `store`.
 
@@ -101,6 +112,8 @@ class LimitCheck:
         self._list_issued, self._margin_s = list_issued, margin_s
         self._histories: dict[str, BookingHistory] = {}
         self._requests: dict[str, ApprovalRequests] = {}
+        self.manual_rows: dict[str, ManualRows] = {}
+        """The manual rows on the staged documents, by member."""
 
     def book_transfer(self, member: str, amount_nano: int, reference: str = "") -> list[Excess]:
         """Stage a deposit (positive) or a payout."""
@@ -171,9 +184,12 @@ class LimitCheck:
             return []
         row, rows = ManualBooking(self.time_s, purpose, credit_nano, debit_nano, []), history.manual
         counted = [item for item in rows if not item.approvals]
-        recent = (item for item in counted if self.time_s < item.time_s + PERIOD_S)
+        recent = [item for item in counted if self.time_s < item.time_s + PERIOD_S]
         used_nano = sum(item.credit_nano + item.debit_nano for item in recent)
         if used_nano + size_nano <= get_limit_nano(self.state):
+            if purpose == Purpose.DOCUMENT:
+                sizes = (r.credit_nano + r.debit_nano for r in recent if r.purpose == purpose)
+                self.manual_rows[member] = ManualRows(size_nano, size_nano + sum(sizes))
             for other in counted:
                 if other.purpose == purpose and is_same_day(other.time_s, self.time_s):
                     rows = [item for item in rows if item is not other]
@@ -222,8 +238,12 @@ class LimitCheck:
         }
         points = min(max(1, len(names)), FEE_POINTS_MAX)
         days = date.fromordinal(first_day), date.fromordinal(last_day)
-        bound = compute_fee_bound(get_fees(self.state), *days, points)
-        return FeeRoom(add_vat(1000 * bound.recurring_micro), add_vat(1000 * bound.one_off_micro))
+        bound, permille = compute_fee_bound(get_fees(self.state), *days, points), VAT_MAX_PERMILLE
+        raised = self.state.get(RULES, RulesInForce)
+        if (self.genesis.app_version if raised is None else raised.version) >= OVERSIGHT_SINCE:
+            permille = min(permille, find_vat_permille(get_vat(self.state), days[1]))
+        recurring_nano, one_off_nano = (add_vat(1000 * micro, permille) for micro in bound)
+        return FeeRoom(recurring_nano, one_off_nano, permille)
 
 
 def begin_check(claimed: DeferredContext) -> LimitCheck | None:

@@ -14,8 +14,10 @@ from gridpact.core.model import Bill
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import Issued
 from gridpact.ledger.limits.tally import (
+    VAT_MAX_PERMILLE,
     add_to_tally,
     add_vat,
+    add_vat_to_debits,
     begin_tally,
     list_sums,
     split_sums,
@@ -37,6 +39,8 @@ class FeeRoom(NamedTuple):
 
     recurring_nano: int
     one_off_nano: int
+    vat_permille: int = VAT_MAX_PERMILLE
+    """The highest rate that the issuer may add to these fees and to the member's purchases."""
 
 
 NO_FEES = FeeRoom(0, 0)
@@ -128,7 +132,13 @@ def explain_documents(
     """
     tally, rounding_nano = take_rounding(history.tally, bill, time_s)
     history, credit_nano, debit_nano, items = _compare(
-        history, bill, totals, seller, time_s, rounding_nano=rounding_nano
+        history,
+        bill,
+        totals,
+        seller,
+        time_s,
+        rounding_nano=rounding_nano,
+        vat_permille=fees.vat_permille,
     )
     tally, over_nano, under_nano = add_to_tally(
         tally, bill, sum(totals), credit_nano + rounding_nano, debit_nano + rounding_nano
@@ -147,13 +157,15 @@ def _compare(
     time_s: int,
     *,
     rounding_nano: int,
+    vat_permille: int,
 ) -> Explanation:
     """Return the part of documents that neither their own bill nor cancellations explain."""
     if bill is None and len(totals) == 1 and (after := _cancel(history, -totals[0], seller)):
         return Explanation(after)
     debits_nano, credits_nano = split_sums(list_sums(bill))
+    gross_nano = {1: add_vat(credits_nano), -1: add_vat_to_debits(bill, vat_permille)}
     if not totals:  # Its lines go to another period's documents, like those of a cancelled one.
-        debit_nano, credit_nano = add_vat(debits_nano), add_vat(credits_nano)
+        debit_nano, credit_nano = gross_nano[-1], gross_nano[1]
         moved = [
             Item(time_s, seller, 0, -debit_nano, debit_nano, 0),
             Item(time_s, seller, 0, credit_nano, 0, credit_nano),
@@ -165,7 +177,7 @@ def _compare(
         # Each side is checked on its own, or a huge invoice and credit note could cancel out.
         side_nano = sum(sign * total for total in totals if sign * total > 0)
         extra_nano = max(side_nano - billed_nano, sign * charged_nano)
-        extra_nano = max(0, extra_nano - (add_vat(billed_nano) - billed_nano) - rounding_nano)
+        extra_nano = max(0, extra_nano - (gross_nano[sign] - billed_nano) - rounding_nano)
         history, rebilled[sign] = _bill_again(history, sign, extra_nano, seller)
         unexplained[sign] = extra_nano - rebilled[sign]
     items = []

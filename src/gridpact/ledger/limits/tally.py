@@ -16,6 +16,7 @@ from gridpact.ledger.limits.types import Tally
 
 VAT_MAX_PERCENT = 27
 """The highest standard rate in Europe."""
+VAT_MAX_PERMILLE = 10 * VAT_MAX_PERCENT
 ROUNDING_NANO = 5 * NANO_PER_CENT
 ROUNDED_BILLS_MAX = 60
 """Bills that can be rounded at once. After them, one more can be rounded each day."""
@@ -23,9 +24,19 @@ _FEES, _PENALTIES = 2, 5
 """Indices in the result of `list_sums`."""
 
 
-def add_vat(amount_nano: int) -> int:
-    """Return an amount with the highest plausible VAT."""
-    return floor_divide(amount_nano * (100 + VAT_MAX_PERCENT), 100)
+def add_vat(amount_nano: int, permille: int = VAT_MAX_PERMILLE) -> int:
+    """Return an amount with VAT, by default at the highest plausible rate."""
+    return floor_divide(amount_nano * (1000 + permille), 1000)
+
+
+def add_vat_to_debits(bill: Bill | None, permille: int) -> int:
+    """Return a bill's debits with the community's VAT, without a sign."""
+    debits_nano, _ = split_sums(list_sums(bill))
+    if bill is None or permille == VAT_MAX_PERMILLE:
+        return add_vat(debits_nano)
+    # A correction that lowers a member's sales takes back the member's own VAT.
+    sales_nano, _ = split_sums([bill.sales_nano, bill.grid_export_nano])
+    return add_vat(debits_nano - sales_nano, permille) + add_vat(sales_nano)
 
 
 def list_sums(bill: Bill | None) -> list[int]:

@@ -27,6 +27,7 @@ from gridpact.ledger.rules.transactions import (
     ReportReading,
     SlotReading,
 )
+from gridpact.ledger.rules.witness import get_witness
 from gridpact.ledger.settlement import choose_readings
 from gridpact.ledger.settlement.readings import rank_readings
 
@@ -120,7 +121,8 @@ def may_report(call: Call, market: str, owner: str, name: str) -> bool:
 def may_correct(call: Call, market: str, owner: str, name: str) -> bool:
     """Return whether the sender may correct a final reading of the owner's meter."""
     meter = find_meter(call.draft, owner, name)
-    if meter is None or not may_report(call, market, owner, name):
+    # With a witness, only the files correct a day. The office could register any meter.
+    if meter is None or not may_report(call, market, owner, name) or get_witness(call.draft):
         return False
     # A correction replaces the billed reading, and a device must not override its operator.
     return call.sender != name or meter.reporter == name or not _ranks_sources(call)

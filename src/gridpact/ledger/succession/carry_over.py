@@ -25,6 +25,8 @@ _CHAIN_NAMESPACES = frozenset(
         "policy",
         "policy-proposals",
         "takeovers",
+        *("witness", "witness-key", "check", "provenance", "notices", "new-points"),
+        *("agreed-vat", "oversight-proposals"),
         "retired-keys",
         "bookings",
         "approvals",

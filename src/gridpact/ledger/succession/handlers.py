@@ -6,10 +6,12 @@ from collections.abc import Mapping
 
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
+from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.kernel import Document, Entry, Privacy
 from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
 from gridpact.ledger.limits.types import history_key, requests_key
+from gridpact.ledger.oversight.types import new_points_key, notices_key
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
@@ -68,9 +70,8 @@ def freeze(call: Call, body: Freeze, _: None) -> Verdict:
         if key != CLOCK and key.partition("/")[0] not in PARTIES:
             draft.delete(key)
     # A successor takes no approvals or histories from here, and these entries are personal too.
-    for key in sorted(
-        key for key in entries if key.startswith((history_key(""), requests_key("")))
-    ):
+    personal = history_key(""), requests_key(""), f"{CHECK}/", new_points_key(""), notices_key("")
+    for key in sorted(key for key in entries if key.startswith(personal)):
         draft.delete(key)
     draft.put(HANDOVER, Handover(root))
     return Verdict.ACCEPTED

@@ -19,7 +19,7 @@ from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.limits.check import LimitCheck
 from gridpact.ledger.policy.office import DEFAULT_LIMIT_NANO, get_limit_nano
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.keys import bill_key, claim_key
+from gridpact.ledger.rules.keys import RULES, bill_key, claim_key
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload, RaiseRules
 from gridpact.ledger.supply.bills import parse_seller
@@ -67,7 +67,8 @@ class _State:
     store: LedgerTables
 
     def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
-        is_built = key.partition("/")[0] in ("bookings", "approvals")
+        # Today's rules would hold the past to a VAT status that nobody had to record then.
+        is_built = key.partition("/")[0] in ("bookings", "approvals", RULES)
         encoded = None if is_built else self.store.encoded_value(key)
         return None if encoded is None else decode(wire_type, encoded)
 

@@ -25,6 +25,7 @@ from gridpact.ledger.days.types import (
     timed_prices_key,
 )
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.oversight.confirmations import find_provenance, record_provenance
 from gridpact.ledger.rules.exclusive_billing import is_day_taken
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
@@ -85,7 +86,7 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
 
     Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if the day does not exist or
     metering points report different numbers of intervals, DAY_UNBALANCED, PRICE_OUT_OF_BAND,
-    BILL_ISSUED, OVERFLOW.
+    READINGS_UNCONFIRMED, BILL_ISSUED, OVERFLOW.
     """
     if not is_date(body.day):  # checked only here, because stored receipts say ACCEPTED
         return Verdict.RANGE_WRONG
@@ -149,12 +150,15 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
         for owner, day in after.items()
     ):
         return Verdict.ACCEPTED  # nothing has changed since it was settled
+    if (provenance := find_provenance(draft, body.market, body.day)) is None:
+        return Verdict.READINGS_UNCONFIRMED
     changes = {owner: diff_lines(before.get(owner), now) for owner, now in after.items()}
     if (verdict := _post_lines(draft, body, changes)) != Verdict.ACCEPTED:
         return verdict
     for owner, day in after.items():
         draft.put(member_day_key(owner, body.market, body.day), day)
     draft.put(day_key(body.market, body.day), settled)
+    record_provenance(draft, body.period, provenance)
     if timed is not None:
         draft.put(timed_key, timed)
     elif timed_before is not None:

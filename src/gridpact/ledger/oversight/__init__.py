@@ -1,0 +1,1 @@
+"""The partners' oversight of the office: confirmed readings, releases and notices."""

@@ -1,0 +1,141 @@
+"""The transactions and state entries of the partners' oversight."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Annotated
+
+from msgspec import Meta
+
+from gridpact.core.codec import Hash, Int64, Name, Natural, PositiveQuantity, Wire
+from gridpact.ledger.days.checks import PointDifference
+from gridpact.ledger.days.types import Day
+from gridpact.ledger.rules.terms import StateReader
+
+NOTICES, NEW_POINTS, PROVENANCE = "notices", "new-points", "provenance"
+STATEMENTS_MAX = 1000
+"""Maximum number of members in one confirmation or release, so that its payload fits."""
+
+
+class CheckDay(Wire, frozen=True):
+    """The body of a confirmation, and of a release."""
+
+    market: Name
+    day: Day
+
+
+class MemberStatement(Wire, frozen=True):
+    """The witness's result for one member. Without differences, it confirms the readings."""
+
+    member: Name
+    digest: Hash
+    """The hash of the readings that it has compared."""
+    differences: list[PointDifference]
+
+
+class Statements(Wire, frozen=True):
+    """Payload of a confirmation."""
+
+    members: Annotated[list[MemberStatement], Meta(min_length=1, max_length=STATEMENTS_MAX)]
+
+
+class MemberRelease(Wire, frozen=True):
+    """The readings of one member that a third validator accepts."""
+
+    member: Name
+    digest: Hash
+
+
+class Releases(Wire, frozen=True):
+    """Payload of a release."""
+
+    members: Annotated[list[MemberRelease], Meta(min_length=1, max_length=STATEMENTS_MAX)]
+
+
+class DayProvenance(Wire, frozen=True):
+    """The validators that had accepted a day's readings when it was billed.
+
+    A member's amount depends on everybody's readings, so this describes all members together.
+    """
+
+    day: Day
+    witnesses: list[Name]
+    """Those that confirmed some members' readings."""
+    releasers: list[Name]
+    """Those that released the others. Both lists are empty if the office acted alone."""
+
+
+class Provenance(Wire, frozen=True):
+    """The days on a period's bills, in order. Any other day is the office's word alone."""
+
+    days: list[DayProvenance]
+
+
+class NoticeKind(IntEnum):
+    """A change by the office that moves money, and of which the partners are told."""
+
+    NEW_PRODUCER = 1
+    BACKDATED_MEMBERSHIP = 2
+    MANUAL_ROWS = 3
+    FIRST_VAT = 4
+
+
+class Notice(Wire, frozen=True):
+    """A change that no partner has acknowledged yet."""
+
+    number: PositiveQuantity
+    kind: NoticeKind
+    member: str
+    """Empty if it concerns the community."""
+    time_s: Natural
+    phase: Natural
+    day: str
+    """The first day with feed-in, or the first day that has changed; empty for other kinds."""
+    amount_nano: Int64
+    """The size of the manual rows, without a sign."""
+    acknowledged_by: list[Name]
+
+
+class Notices(Wire, frozen=True):
+    """The open notices of a community, oldest first."""
+
+    last_number: Natural
+    notices: list[Notice]
+    first_table_until_s: Natural
+    """Time up to which memberships belong to the first member table, which raises no notice."""
+    manual_rows: list[tuple[Natural, Natural]]
+    """Time and size of each recent day's manual rows without approval, of all members together."""
+
+
+class NewPoints(Wire, frozen=True):
+    """A member's metering points from after the first member table that have not fed in yet."""
+
+    points: list[Name]
+
+
+class AcknowledgeNotices(Wire, frozen=True):
+    """States that a partner has looked at some notices."""
+
+    market: Name
+    numbers: Annotated[list[PositiveQuantity], Meta(min_length=1, max_length=500)]
+
+
+def notices_key(market: str) -> str:
+    """Return the state key of a community's `Notices`."""
+    return f"{NOTICES}/{market}"
+
+
+def new_points_key(member: str) -> str:
+    """Return the state key of a member's `NewPoints`; it is absent without any."""
+    return f"{NEW_POINTS}/{member}"
+
+
+def provenance_key(period: str) -> str:
+    """Return the state key of a period's `Provenance`; it is absent if no day had a witness."""
+    return f"{PROVENANCE}/{period}"
+
+
+def list_notices(state: StateReader, market: str) -> list[Notice]:
+    """Return the notices that wait for a partner, oldest first."""
+    stored = state.get(notices_key(market), Notices)
+    return [] if stored is None else stored.notices
