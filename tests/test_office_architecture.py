@@ -15,7 +15,7 @@ LAYERS = (
     "settings targets",
     # records
     "ledger_state",
-    "ledger_cache database",
+    "ledger_cache database witness_rules",
     "office",
     "clock creation ledger_days restore mail_server",
     # rules

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -11,10 +11,12 @@ from typing import Any, NoReturn
 
 from nacl.exceptions import CryptoError
 
+from gridpact.community.database.pseudonyms import read_pseudonyms
 from gridpact.community.member_types import Person
 from gridpact.community.membership.battery_reports import read_battery_report
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.office import MARKET, Office, send_with_shared_keys
+from gridpact.community.office import MARKET, OFFICE, Office, send_with_shared_keys
+from gridpact.community.witness_rules import find_keyless_witness, seal_witness_key
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party, Phase, SlotOrders
@@ -44,7 +46,7 @@ from gridpact.operations.agents.instructions import (
 )
 from gridpact.operations.agents.member import MemberAgent
 from gridpact.operations.agents.quoting import StandingLimits
-from gridpact.operations.duty import Assignment, Context
+from gridpact.operations.duty import Assignment, Context, Request
 from gridpact.operations.planner import Roster
 from gridpact.operations.view import LedgerView
 
@@ -53,6 +55,8 @@ SUSPENDED = Message("The member's key is suspended. The office must replace it o
 
 def office_agents(folder: Path, key: SigningKey) -> Roster:
     """Return the roster of the agents whose members' keys the office holds.
+
+    It also has the office's one duty, which is to give a new witness its key.
 
     Args:
         key: the office's key, which unseals the members' keys.
@@ -86,7 +90,17 @@ class _OfficeAgents:
                 for identity in [(person.id, public_keys[person.id])]
             }
             self._public_keys = public_keys
-        return list(self._assignments.values())
+        agents = list(self._assignments.values())
+        office = view.party(OFFICE) if find_keyless_witness(view) else None
+        if office is not None and office.public_key == self._key.public:
+            author, market = Author(OFFICE, self._key.sign), view.genesis.markets[0]
+            agents.append(Assignment("witness's key", author, market, self._share_witness_key))
+        return agents
+
+    def _share_witness_key(self, context: Context) -> Iterator[Request]:
+        secret = read_pseudonyms(self._folder).secret
+        if body := seal_witness_key(find_keyless_witness(context.view), secret):
+            yield Request(Kind.WITNESS_KEY, body, what="give the witness its key")
 
     def _assign(self, person: Person, market: Market) -> Assignment:
         name = f"agent of {person.id}"

@@ -27,12 +27,14 @@ from gridpact.community.database.pseudonyms import Pseudonyms, read_pseudonyms
 from gridpact.community.ledger_cache import LedgerCache
 from gridpact.community.ledger_state import IndexedView, LedgerState
 from gridpact.community.settings import CONTRACTS, Settings, read_settings
+from gridpact.community.witness_rules import find_keyless_witness, get_billed_day, seal_witness_key
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Clock, Party, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.days.trading import day_prices_key
+from gridpact.ledger.oversight.pending import list_pending_days
 from gridpact.ledger.rules.genesis import (
     Genesis,
     Market,
@@ -42,6 +44,7 @@ from gridpact.ledger.rules.keys import CLOCK, RULES, RulesInForce, claim_key, pa
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
+from gridpact.ledger.rules.witness import get_witness
 from gridpact.markets.sharing.rules import (
     has_supply_contracts,
     sharing_rules,
@@ -376,6 +379,8 @@ class Office:
     ) -> None:
         """Submit transactions and a barrier at which they take effect.
 
+        A day that waits for the witness is not billed. `Mode.plan_day_billing` finds it again.
+
         Args:
             tasks: the transactions in order. A crash may leave only the first ones, so the caller
                 must be able to plan the rest again.
@@ -388,11 +393,39 @@ class Office:
         """
         if tasks:
             self.upgrade_rules(key)
+            self.share_witness_key(key)
+        if self.witness:
+            # New readings and members decide which days are confirmed, so they are written first.
+            self._write_batches([t for t in tasks if not get_billed_day(t.body)], key, progress)
+            tasks = self.select_billable(tasks)
+        self._write_batches(tasks, key, progress)
+
+    def _write_batches(
+        self, tasks: Sequence[Task], key: SigningKey, progress: Callable[[int, int], None] | None
+    ) -> None:
         for first in range(0, len(tasks), AT_ONCE):
             some = tasks[first : first + AT_ONCE]
             self._write(some, Author(OFFICE, key.sign))
             if progress is not None:
                 progress(first + len(some), len(tasks))
+
+    @property
+    def witness(self) -> str:
+        """The validator that confirms the readings before they are billed; empty for none."""
+        return get_witness(self.view)
+
+    def select_billable(self, tasks: Sequence[Task]) -> list[Task]:
+        """Return the transactions that bill a day whose readings need not wait for the witness."""
+        days = {get_billed_day(task.body) for task in tasks} - {""}
+        if days:
+            days -= {item.day for item in list_pending_days(self.view, MARKET, days)}
+        return [task for task in tasks if get_billed_day(task.body) in days]
+
+    def share_witness_key(self, key: SigningKey) -> None:
+        """Give the witness the secret of the pseudonyms, unless the ledger has it for its key."""
+        if body := seal_witness_key(find_keyless_witness(self.view), self.pseudonyms.secret):
+            task = Task(Kind.WITNESS_KEY, body, None, "the witness's key")
+            self._write([task], Author(OFFICE, key.sign))
 
     @property
     def rules_version(self) -> int:
