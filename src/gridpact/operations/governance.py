@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from gridpact.core.model import Party
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.communities import find_community_obstacle, find_community_proposal
+from gridpact.ledger.governance.oversight import find_oversight_obstacle
 from gridpact.ledger.governance.policy_checks import find_policy_obstacle
 from gridpact.ledger.governance.types import (
     NO_CHANGES,
@@ -24,6 +25,7 @@ from gridpact.ledger.governance.validation import (
     find_obstacle,
 )
 from gridpact.ledger.policy.office import find_policy_proposal
+from gridpact.ledger.policy.oversight import find_oversight_proposal
 from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
@@ -42,10 +44,12 @@ def check_changes(view: LedgerView, changes: Changes) -> Obstacle | None:
     return find_obstacle(rules_of(view.genesis), view, parties, changes)
 
 
-def check_proposal(view: LedgerView, proposal: ChangeProposal) -> Obstacle | None:
+def check_proposal(view: LedgerView, proposal: ChangeProposal, now_s: int) -> Obstacle | None:
     """Return the reason why the ledger would not enact an approved proposal now, or None."""
     if attached := find_policy_proposal(view, proposal.number):
         return find_policy_obstacle(view.genesis, view, attached.changes)
+    if oversight := find_oversight_proposal(view, proposal.number):
+        return find_oversight_obstacle(view.genesis, view, oversight.changes, now_s)
     if child := find_community_proposal(view, proposal.number):
         return find_community_obstacle(view.genesis, view, child.changes)
     return check_changes(view, proposal.request.changes)
@@ -73,7 +77,7 @@ def enact_proposals(context: Context) -> Iterator[Step]:
             continue
         if context.now_s < request.effective_s:
             yield Wake(request.effective_s)
-        elif check_proposal(view, proposal) is None:
+        elif check_proposal(view, proposal, context.now_s) is None:
             what = f"enact proposal {proposal.number}"
             yield Request(Kind.ENACT, Enact(proposal.number, request.changes), None, what)
             return  # it may change what the next one needs

@@ -107,6 +107,9 @@ class Founding:
             yield Problem("--carbon", text)
         if self.grid_limits and not self.grid:
             yield Problem("--grid-limits", "needs a grid model; add --grid")
+        if self.consortium.witness and self.terms.get("readings") == "devices":
+            text = "confirms only the grid operator's files; bill those with --readings files"
+            yield Problem("--witness", text)
 
 
 def create_trading_community(

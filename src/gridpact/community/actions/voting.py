@@ -17,6 +17,7 @@ from gridpact.ledger.governance.communities import find_community_proposal
 from gridpact.ledger.governance.handlers import OPEN_MAX
 from gridpact.ledger.governance.types import ChangeProposal, Propose, Vote, list_proposals
 from gridpact.ledger.policy.office import ProposePolicy, find_policy_proposal
+from gridpact.ledger.policy.oversight import ProposeOversight, find_oversight_proposal
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
@@ -30,7 +31,7 @@ from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger
 
 if TYPE_CHECKING:
-    from gridpact.community.governance.drafts import ProposalDraft
+    from gridpact.community.governance.drafts import ProposalDraft, ProposalRequest
     from gridpact.core.codec import Wire
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -39,6 +40,7 @@ COMMIT_S = 60
 _KINDS = {
     Propose: Kind.PROPOSE,
     ProposePolicy: Kind.PROPOSE_POLICY,
+    ProposeOversight: Kind.PROPOSE_OVERSIGHT,
     ProposeCommunity: Kind.PROPOSE_COMMUNITY,
 }
 _EXPLANATIONS = {
@@ -102,17 +104,15 @@ def enact_due_proposals(folder: Path, key: SigningKey) -> None:
         pass
 
 
-def _get_request(
-    view: StoreView, proposal: ChangeProposal
-) -> Propose | ProposePolicy | ProposeCommunity:
+def _get_request(view: StoreView, proposal: ChangeProposal) -> ProposalRequest:
     """Return the body of the transaction that opened a proposal."""
     request = proposal.request
+    times = request.effective_s, request.expires_s
     if attached := find_policy_proposal(view, proposal.number):
-        return ProposePolicy(
-            attached.changes, request.effective_s, request.expires_s, request.reason
-        )
+        return ProposePolicy(attached.changes, *times, request.reason)
+    if oversight := find_oversight_proposal(view, proposal.number):
+        return ProposeOversight(oversight.changes, *times, request.reason)
     if child := find_community_proposal(view, proposal.number):
-        times = request.effective_s, request.expires_s
         return ProposeCommunity(child.changes, *times, request.reason)
     return request
 

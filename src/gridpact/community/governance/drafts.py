@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, get_args, get_type_hints
 
 import msgspec
 
+from gridpact.community.governance.oversight_drafts import OversightDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft, require_policy
 from gridpact.community.membership.keys import parse_public_key
 from gridpact.community.office import OFFICE
@@ -26,6 +27,7 @@ from gridpact.ledger.governance.communities import find_community_obstacle
 from gridpact.ledger.governance.handlers import LIFETIME_MAX_S
 from gridpact.ledger.governance.types import NO_CHANGES, Changes, KeyChange, Propose, RoleChange
 from gridpact.ledger.policy.office import ProposePolicy, get_deputy
+from gridpact.ledger.policy.oversight import ProposeOversight
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, get_terms
@@ -49,7 +51,9 @@ _ENVELOPE_BYTES = 256
 """Bytes of a transaction that are reserved for its sender, nonce and signature."""
 _PRICE_MAX_CENTS = 100_000
 """Highest price in a proposal, in cents per kWh. The office's tax profile may set a lower one."""
-_NO_POLICY = PolicyDraft()
+_NO_POLICY, _NO_OVERSIGHT = PolicyDraft(), OversightDraft()
+ProposalRequest = Propose | ProposePolicy | ProposeOversight | ProposeCommunity
+"""The body of a transaction that opens a proposal."""
 
 
 def find_zone(view: StoreView) -> tzinfo:
@@ -81,8 +85,9 @@ class ProposalDraft:
     expiry: datetime | None = None
     reason: str = ""
     max_price_cents: float = _PRICE_MAX_CENTS
+    oversight: OversightDraft = _NO_OVERSIGHT
 
-    def build(self, view: StoreView) -> Propose | ProposePolicy | ProposeCommunity:
+    def build(self, view: StoreView) -> ProposalRequest:
         """Return the body of the transaction that opens this proposal.
 
         Raises:
@@ -92,7 +97,7 @@ class ProposalDraft:
         if len(self.reason) > REASON_MAX or not self.reason.isprintable():
             text = f"give one line of at most {REASON_MAX} characters"
             raise InputError([Problem("--reason", text)])
-        request: Propose | ProposePolicy | ProposeCommunity
+        request: ProposalRequest
         if self.communities:
             change, times = self.communities[0], self._choose_times(view, NO_CHANGES)
             if obstacle := find_community_obstacle(view.genesis, view, change):
@@ -101,6 +106,9 @@ class ProposalDraft:
         elif self.policy != _NO_POLICY:
             times = self._choose_times(view, NO_CHANGES)
             request = ProposePolicy(self.policy.build(view), *times, self.reason)
+        elif self.oversight != _NO_OVERSIGHT:
+            times = self._choose_times(view, NO_CHANGES)
+            request = ProposeOversight(self.oversight.build(view), *times, self.reason)
         else:
             changes = self._build_changes(view)
             request = Propose(changes, *self._choose_times(view, changes), self.reason)
@@ -162,7 +170,9 @@ class ProposalDraft:
         has_others = any(others) or self.hands_over
         text = "cannot be combined with other changes; make a separate proposal for those"
         is_combined = has_others or self.terms or self.policy != _NO_POLICY or self.communities[1:]
-        if self.communities and is_combined:
+        if self.oversight != _NO_OVERSIGHT and (is_combined or self.communities):
+            problems.append(Problem("--witness, --no-witness and --vat", text))
+        elif self.communities and is_combined:
             problems.append(Problem("--admit-community and --expel", text))
         elif self.policy != _NO_POLICY and (has_others or self.terms):
             problems.append(Problem("--fees, --limit, --deputy and --allowances", text))
@@ -225,6 +235,9 @@ class ProposalDraft:
 
 def _parse_role(view: StoreView, name: str, role: str, granted: Any) -> RoleChange:
     option, party = "--grant" if granted else "--revoke", view.party(name)
+    if role == "witness":
+        instead = f"--witness {name}" if granted else "--no-witness"
+        raise InputError([Problem(option, f"the witness is not a role; use {instead} instead")])
     if role not in ROLES:
         text = f"{role!r} is not one of: {', '.join(ROLES)}{closest(role, ROLES)}"
         raise InputError([Problem(option, text)])

@@ -12,7 +12,7 @@ from gridpact.community.governance.fee_checks import find_table_problem
 from gridpact.community.membership.keys import parse_public_key
 from gridpact.community.office import SETTINGS
 from gridpact.community.periods.agreed_fees import build_fee_table, is_same_table
-from gridpact.community.settings import read_settings
+from gridpact.community.settings import Settings, read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT
@@ -83,13 +83,16 @@ def require_policy(view: StoreView) -> None:
         raise InputError([Problem("proposal", text)])
 
 
-def _read_fees(view: StoreView, folder: Path) -> FeeTable:
+def read_office_settings(folder: Path, option: str, subject: str) -> Settings:
+    """Return the settings from which an option proposes; raise InputError in a partner's folder."""
     if not (folder / SETTINGS).is_file():
-        text = (
-            f"proposes the fees of {SETTINGS}, which only the office's folder has; ask the office"
-        )
-        raise InputError([Problem("--fees", text)])
-    table = build_fee_table(read_settings(folder / SETTINGS))
+        text = f"proposes the {subject} of {SETTINGS}, which only the office's folder has"
+        raise InputError([Problem(option, f"{text}; ask the office")])
+    return read_settings(folder / SETTINGS)
+
+
+def _read_fees(view: StoreView, folder: Path) -> FeeTable:
+    table = build_fee_table(read_office_settings(folder, "--fees", "fees"))
     if problem := find_table_problem(view.genesis, table):
         raise InputError([Problem("--fees", problem)])
     if (agreed := get_fees(view)) is not None and is_same_table(agreed, table):

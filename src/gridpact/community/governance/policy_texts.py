@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.governance.allowance_terms import describe_allowance_terms
+from gridpact.community.governance.oversight_texts import OversightSummary, summarize_oversight
+from gridpact.community.governance.printable import make_printable
 from gridpact.community.periods.agreed_fees import read_fee_table
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import MICRO_PER_CENT, NANO_PER_CENT
@@ -53,9 +55,11 @@ class PolicySummary:
     deputy: Deputy | None
     currency: str
     has_deputy_taken_over: bool = False
+    oversight: OversightSummary | None = None
+    """None under rules without a witness and an agreed VAT status."""
 
     def describe(self) -> list[Message]:
-        """Return one line for each fee, for the limit and for the deputy."""
+        """Return one line for each fee, and for each other decision."""
         lines = [_describe_fee(fee, self.currency) for fee in self.fees.fees] if self.fees else []
         no_fees = (
             Message("No fees are charged") if self.fees else Message("No fees are recorded yet")
@@ -70,7 +74,8 @@ class PolicySummary:
         elif self.deputy:
             name, key = self.deputy.name, self.deputy.public_key.hex()
             deputy = Message("The deputy is {name}, with the key {key}", name=name, key=key)
-        return [*(lines or [no_fees]), limit, deputy]
+        oversight = self.oversight.describe() if self.oversight else []
+        return [*(lines or [no_fees]), limit, deputy, *oversight]
 
     def to_json(self) -> dict[str, object]:
         """Return the policy as `--json` prints it, with fees in the form of the settings."""
@@ -80,7 +85,7 @@ class PolicySummary:
             and msgspec.to_builtins({"fee_per_month": fees.per_month, "others": fees.others}),
             "limit_cents": self.limit.amount_nano // NANO_PER_CENT,
             "deputy": deputy and {"name": deputy.name, "public_key": deputy.public_key.hex()},
-        }
+        } | (self.oversight.to_json() if self.oversight else {})
 
 
 def summarize_policy(view: LedgerView) -> PolicySummary | None:
@@ -95,6 +100,7 @@ def summarize_policy(view: LedgerView) -> PolicySummary | None:
         get_deputy(genesis, view),
         genesis.currency,
         has_deputy_taken_over(genesis, view),
+        summarize_oversight(view),
     )
 
 
@@ -144,11 +150,6 @@ def describe_fee_changes(old: FeeTable | None, new: FeeTable, currency: str) -> 
             yield Message("Change {fee} (before: {old})", fee=text, old=describe(earlier, currency))
     for fee in before.values():
         yield Message("Remove {fee}", context="fee", fee=_describe_fee(fee, currency))
-
-
-def make_printable(text: str) -> str:
-    """Blank the control characters in another validator's text, which a terminal would obey."""
-    return "".join(sign if sign.isprintable() else " " for sign in text)
 
 
 def _describe_fee(fee: MemberFee, currency: str) -> Message:

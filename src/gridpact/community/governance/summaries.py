@@ -12,7 +12,9 @@ from msgspec.structs import asdict
 
 from gridpact.community.governance.child_requests import describe_community_change
 from gridpact.community.governance.drafts import ROLES, find_zone
-from gridpact.community.governance.policy_texts import describe_policy_changes, make_printable
+from gridpact.community.governance.oversight_texts import describe_oversight_changes
+from gridpact.community.governance.policy_texts import describe_policy_changes
+from gridpact.community.governance.printable import make_printable
 from gridpact.community.governance.removals import warn_of_lost_votes
 from gridpact.community.office import OFFICE
 from gridpact.community.trading.terms import format_terms
@@ -29,8 +31,10 @@ from gridpact.ledger.governance.types import (
 )
 from gridpact.ledger.governance.validation import change_seats, count_missing_approvals
 from gridpact.ledger.policy.office import find_policy_proposal, get_deputy, list_takeovers
+from gridpact.ledger.policy.oversight import find_oversight_proposal
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
+from gridpact.ledger.rules.witness import get_witness
 from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.devnet import find_engine
 from gridpact.operations.governance import check_proposal, list_market_runners
@@ -105,7 +109,7 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
     if is_open:
         replaced = list_replaced_terms(view, request.changes)
         missing = count_missing_approvals(seats, proposal)
-        obstacle = check_proposal(view, proposal)
+        obstacle = check_proposal(view, proposal, now_s)
         state = "blocked" if obstacle else "open" if missing else "approved"
         active = seats.list_active()
         undecided = [name for name in active if not any(name in names for names in votes)]
@@ -168,6 +172,8 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
     changes = proposal.request.changes
     if attached := find_policy_proposal(view, proposal.number):
         yield from describe_policy_changes(attached, view.genesis.currency)
+    if oversight := find_oversight_proposal(view, proposal.number):
+        yield from describe_oversight_changes(oversight)
     if child := find_community_proposal(view, proposal.number):
         yield from describe_community_change(child)
     for admission in changes.admit:
@@ -180,6 +186,11 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
         )
     for name in changes.remove:
         yield Message("Remove the validator {name}", name=name)
+        if name == get_witness(view):
+            yield Message(
+                "{name} is the witness, so every day needs a release until another one is named",
+                name=name,
+            )
     for change in changes.roles:
         name, role = change.party, _ROLE_NAMES[change.role]
         if change.granted:

@@ -25,6 +25,7 @@ from gridpact.ledger.rules.composite_scoring import DELEGATED
 from gridpact.ledger.rules.elections import BY_SCORE, ELECTED, ELECTIONS, FIXED, SCORED
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, GenesisParty, list_seat_problems
 from gridpact.ledger.rules.tallies import ELECTED_MIN, compute_elected_min
+from gridpact.ledger.rules.witness import VALIDATORS_MIN
 from gridpact.node.candidacy import (
     CANDIDATE,
     Candidate,
@@ -161,6 +162,8 @@ class Consortium:
     """Whether a trial's validators take two ports each from `port` on, instead of free ones."""
     local_names: Sequence[str] = ()
     """Names of the local partners; by default they are numbered."""
+    witness: str = ""
+    """The partner that confirms the readings; empty for none."""
     _keys: list[ValidatorKeys] = field(init=False, repr=False, default_factory=list)
     """Keys of the validators on this machine, the office's first."""
     _seeds: dict[str, bytes] = field(init=False, repr=False, default_factory=dict)
@@ -170,8 +173,7 @@ class Consortium:
         """Check the choices, and create the keys."""
         if problems := list(self._check()):
             raise InputError(problems)
-        numbered = (f"validator-{n + 2}" for n in range(self.local_partners))
-        names = (OPERATOR, *(self.local_names or numbered))
+        names = (OPERATOR, *self._list_local_names())
         if self.engine == EMBEDDED:
             self._seeds[OPERATOR] = random(SEED_BYTES)
             return
@@ -183,6 +185,9 @@ class Consortium:
             self._keys.append(ValidatorKeys.generate(name, self.engine, self.host, port, node_port))
         if problems := list(_check_founders(self.list_founders(), self.engine)):
             raise InputError(problems)
+
+    def _list_local_names(self) -> Sequence[str]:
+        return self.local_names or [f"validator-{n + 2}" for n in range(self.local_partners)]
 
     def _check(self) -> Iterator[Problem]:
         if self.candidates and self.local_partners:
@@ -198,6 +203,16 @@ class Consortium:
         yield from check_names([candidate.name for candidate in self.candidates])
         if text := self._explain_wrong_voting():
             yield Problem("--voting", text)
+        partners = [*self._list_local_names(), *(candidate.name for candidate in self.candidates)]
+        if self.witness and 1 + len(partners) < VALIDATORS_MIN:
+            text = (
+                f"needs at least {VALIDATORS_MIN} validators, so that a third one can release a "
+                "day; add --validator or --local-validators"
+            )
+            yield Problem("--witness", text)
+        elif self.witness and self.witness not in partners:
+            text = f"{self.witness!r} is not one of the office's partners: {', '.join(partners)}"
+            yield Problem("--witness", text)
 
     def _explain_wrong_voting(self) -> str:
         policy, engine = VOTING_POLICIES.get(self.voting), ENGINES.get(self.engine)
@@ -275,10 +290,12 @@ class Consortium:
         """Return the validators' parties. The first partner is the standby operator."""
         keys = {name: SigningKey(seed).public for name, seed in self._seeds.items()}
         keys |= {founder.name: bytes.fromhex(founder.duty_key) for founder in self.list_founders()}
-        return [
-            GenesisParty(name, key, int(DUTY_ROLES if index <= 1 else Role.VALIDATOR))
-            for index, (name, key) in enumerate(keys.items())
-        ]
+        roles = {
+            name: DUTY_ROLES if index <= 1 else Role.VALIDATOR for index, name in enumerate(keys)
+        }
+        if self.witness:
+            roles[self.witness] |= Role.WITNESS
+        return [GenesisParty(name, key, int(roles[name])) for name, key in keys.items()]
 
     def write_folders(self, home: Path, partners: Path, genesis: Genesis) -> None:
         """Write the node's files into the community's folder `home` and local partners' folders."""

@@ -20,6 +20,7 @@ from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.governance.types import Propose
 from gridpact.ledger.kernel.blocks import header_hash, header_of, proposal_hash, record_hash
 from gridpact.ledger.policy.office import DeclareFees, ProposePolicy
+from gridpact.ledger.policy.oversight import ProposeOversight
 from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.clock import is_plausible
 from gridpact.node.engine.identity import require_engine
@@ -170,7 +171,8 @@ class ReplicatedLedger(LiveLedger):
         candidates = self.checked.candidates(block.items)
         bodies = (item.transaction.body for item in candidates if isinstance(item, Candidate))
         has_proposal = any(
-            isinstance(body, Propose | ProposePolicy | DeclareFees) for body in bodies
+            isinstance(body, Propose | ProposePolicy | ProposeOversight | DeclareFees)
+            for body in bodies
         )
         # The clock is compared here and not in `process_proposal`, which an audit replays later.
         if not is_plausible(application, block.time_s, starts_timing=has_proposal):

@@ -65,7 +65,8 @@ def join(
     """
     from gridpact.ledger.app.genesis_files import genesis_hash
     from gridpact.ledger.rules.elections import FIXED
-    from gridpact.node.candidacy import join_network
+    from gridpact.ledger.rules.witness import list_first_witnesses
+    from gridpact.node.candidacy import CANDIDATE, join_network, read_candidate
     from gridpact.node.replica.folders import read_genesis
 
     is_founder = join_network(folder, genesis, like)
@@ -73,6 +74,19 @@ def join(
     typer.echo(f"chain {genesis_hash(network).hex()}: compare it with the other validators")
     if network.voting != FIXED:
         typer.echo("members decide on this validator's vote; see `gridpact manual elections`")
+    # A proposal may have named another witness by the time that a newcomer joins.
+    for witness in list_first_witnesses(network) if is_founder else ():
+        if witness == read_candidate(folder / CANDIDATE).name:
+            typer.echo("you are the witness: a day is billed once you have confirmed its readings")
+            typer.echo(
+                f"get the meter files from the grid operator, never from the office, and put them "
+                f"into {folder / 'inbox'}; see `gridpact manual witness`"
+            )
+        else:
+            typer.echo(
+                f"{witness} is the witness, which confirms the readings; if it does not, you can "
+                f"release a day with `gridpact validator approval approve {folder} DAY`"
+            )
     if not is_founder:
         typer.echo(
             f"{folder}: not a founding validator; it takes part once a proposal has admitted it"

@@ -69,6 +69,7 @@ def init(
     local_validators: options.LocalValidators = None,
     engine: options.Engine = None,
     voting: options.Voting = "fixed",
+    witness: options.Witness = None,
     host: options.Host = "127.0.0.1",
     port: options.Port = 7101,
 ) -> None:

@@ -142,6 +142,15 @@ Voting = Annotated[
         rich_help_panel=_VALIDATORS,
     ),
 ]
+Witness = Annotated[
+    str | None,
+    typer.Option(
+        metavar="NAME",
+        help="The partner validator that confirms the readings from its own copy of the grid "
+        "operator's files, before they are billed.",
+        rich_help_panel=_VALIDATORS,
+    ),
+]
 Host = Annotated[
     str,
     typer.Option(
@@ -200,7 +209,9 @@ def read_founding(command: typer.Context, market: str) -> Founding:
     from gridpact.node.candidacy import read_candidate
 
     values = SimpleNamespace(**command.params)
-    source = {"readings": values.readings} if "readings" in list_given(command) else {}
+    # A witness needs files, so a move with one does not keep a market's devices.
+    has_source = values.witness or "readings" in list_given(command)
+    source = {"readings": values.readings} if has_source else {}
     candidates = [read_candidate(Path(path)) for path in values.validator or ()]
     local_partners = (values.local_validators or 1) - 1
     default_engine = "pbft" if local_partners else "embedded"
@@ -224,6 +235,7 @@ def read_founding(command: typer.Context, market: str) -> Founding:
             values.port,
             values.voting,
             has_fixed_ports="port" in list_given(command),
+            witness=values.witness or "",
         ),
     )
 
@@ -264,6 +276,7 @@ def describe_market(genesis: Genesis) -> Iterator[str]:
 def describe_validators(consortium: Consortium) -> Iterator[str]:
     """Describe a new ledger's validators, so that the office can check the files it was sent."""
     from gridpact.ledger.rules.seats import compute_threshold
+    from gridpact.ledger.rules.witness import VALIDATORS_MIN
     from gridpact.node.membership.quorum import has_quorum
 
     if not (founders := consortium.list_founders()):
@@ -278,6 +291,18 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
         f"and {compute_threshold(count)} must approve a proposal"
     )
     yield f"{names[1]} is the standby, which runs the market if the office's node fails"
+    if consortium.witness:
+        yield (
+            f"{consortium.witness} is the witness, which confirms the readings before they are "
+            "billed; see `gridpact manual witness`"
+        )
+        yield "it gets the key of the pseudonyms, so it can tell whose metering points they are"
+    else:
+        yield "without a witness, the office alone decides which readings are billed"
+        yield (
+            f"with {VALIDATORS_MIN} or more validators, a partner can confirm them: give "
+            "--witness NAME when founding, or to `gridpact validator proposal new`"
+        )
     yield from consortium.describe_voting()
     if consortium.candidates:
         yield f"  {names[0]} at {consortium.host}:{consortium.port} is the office's node"

@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 _MARKET_OPTIONS = {"start", "slot_minutes", "readings", "term", "rule", "carbon", "grid"}
 """Options that found a new market, even one of the same design."""
 _OF_THE_NODES = ("--validator ", "--local-validators ", "--engine ", "--host ", "--port ")
-_VOTING = "--voting "
+_INHERITED = ("voting", "witness")
+"""Options that other validators take over from an unfinished move, unless they are given again."""
 _OF_THE_COMMAND = {"folder", "passphrase_file", "dry_run", "copy", "replace_validators"}
 
 
@@ -83,6 +84,7 @@ def move(
     local_validators: options.LocalValidators = None,
     engine: options.Engine = None,
     voting: options.Voting = "fixed",
+    witness: options.Witness = None,
     host: options.Host = "127.0.0.1",
     port: options.Port = 7101,
 ) -> None:
@@ -146,14 +148,14 @@ def _continue(
                     )
                 ]
             )
-        # The voting policy is permanent, so it must not fall back to the default unnoticed.
-        has_voting = "voting" in options.list_given(command)
-        replaced = (*_OF_THE_NODES, _VOTING) if has_voting else _OF_THE_NODES
+        # The voting policy and the witness must not fall back to their defaults unnoticed.
+        given = options.list_given(command)
+        replaced = (*_OF_THE_NODES, *(f"--{name} " for name in _INHERITED if name in given))
         kept = [text for text in begun if not text.startswith(replaced)]
         begun = [*kept, *(text for text in choices if text.startswith(replaced))]
-        for text in begun:
-            if text.startswith(_VOTING):
-                command.params["voting"] = text.removeprefix(_VOTING)
+        for name, _, value in (text.removeprefix("--").partition(" ") for text in begun):
+            if name in _INHERITED:
+                command.params[name] = value
     if different := [text for text in choices if text not in begun]:
         text = (
             f"its unfinished move was started without {', '.join(different)}; finish it with "
@@ -253,6 +255,7 @@ def _hand_over(folder: Path, consortium: Consortium, genesis: Genesis, key: Sign
 def _read_destination(command: typer.Context, office: Office) -> Destination:
     from gridpact.community.actions.succession.plan import Destination
     from gridpact.community.settings import SHARING
+    from gridpact.ledger.rules.witness import bills_only_files
 
     given, present = options.list_given(command), office.settings.market
     market = command.params["market"] or present
@@ -265,6 +268,8 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
     if "slot_minutes" not in given:
         founding = dataclasses.replace(founding, slot_minutes=office.market.slot_length_s // 60)
     keeps_market = market == present and not given & _MARKET_OPTIONS
+    if keeps_market and founding.consortium.witness:  # A market with devices needs new terms.
+        keeps_market = bills_only_files(office.view, office.market.market, 0)
     scheme = command.params["certificates"] or ""
     return Destination(founding, keeps_market, scheme, tuple(_list_choices(command)))
 

@@ -63,6 +63,16 @@ def new(
         typer.Option(metavar="NAME=KEY", help="The office's deputy, with its public deputy key."),
     ] = None,
     no_deputy: Annotated[bool, typer.Option("--no-deputy", help="Remove the deputy.")] = False,
+    witness: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME", help="The partner that confirms the readings before they are billed."
+        ),
+    ] = None,
+    no_witness: Annotated[bool, typer.Option("--no-witness", help="Remove the witness.")] = False,
+    vat: Annotated[
+        bool, typer.Option("--vat", help="The VAT status as community.toml has it now.")
+    ] = False,
     allowances: Annotated[
         Texts,
         typer.Option(metavar="KEY=VALUE", help="A term of carbon allowances, such as per_day=2.5."),
@@ -110,6 +120,7 @@ def new(
     from gridpact.community.actions.voting import submit_proposal
     from gridpact.community.governance.child_requests import build_expulsion, read_request
     from gridpact.community.governance.drafts import ProposalDraft
+    from gridpact.community.governance.oversight_drafts import OversightDraft
     from gridpact.community.governance.policy_drafts import PolicyDraft
     from gridpact.node.candidacy import read_candidate
 
@@ -135,6 +146,9 @@ def new(
         start=start,
         expiry=expires,
         reason=reason,
+        oversight=OversightDraft(
+            witness=witness or "", removes_witness=no_witness, vat_of=folder if vat else None
+        ),
     )
     with copy_afterwards(folder):
         summary = submit_proposal(folder, open_duty_key(folder, key), draft)

@@ -20,6 +20,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.actions.voting import cast_vote, submit_proposal
 from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
 from gridpact.community.governance.fee_checks import list_unagreed_fees
+from gridpact.community.governance.oversight_drafts import OversightDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.governance.policy_texts import summarize_policy
 from gridpact.community.governance.seats import find_own_seat
@@ -32,12 +33,14 @@ from gridpact.core.model import Party
 from gridpact.core.model import Role as PartyRole
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.limits.approvals import list_approvers
 from gridpact.ledger.policy.office import list_office_validators
 from gridpact.ledger.rules.elections import holds_elections
 from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.seats import get_seats, separates_duties
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
 from gridpact.node.candidacy import Candidate, read_candidate
 from gridpact.node.client.outages import NodeDownError
 from gridpact.node.devnet import find_engine
@@ -49,7 +52,9 @@ PATH = "/network/proposals"
 _GUARDS = [only(Role.OPERATOR)]
 _PRICES = ("retail", "feed_in", "network_fee")
 _UPLOAD_BYTES_MAX = 2**16
-_FIELDS = {"--from": "start", "--limit": "limit", "--deputy": "key"}
+_NOBODY = "(nobody)"
+"""The choice that removes the witness; no validator can have this name."""
+_FIELDS = {"--from": "start", "--limit": "limit", "--deputy": "key", "--witness": "witness"}
 """The form's field for each option that a problem can name."""
 
 
@@ -135,6 +140,14 @@ def _read_draft(form: Form, folder: Path, view: StoreView, candidate: bytes) -> 
         choices["policy"] = PolicyDraft(limit=form.read_text("limit", required=True))
     elif kind == "deputy":
         choices = _read_deputy(form)
+    elif kind == "witness":
+        name = form.read_text("witness", required=True)
+        is_removal = name == _NOBODY
+        choices["oversight"] = OversightDraft(
+            witness="" if is_removal else name, removes_witness=is_removal
+        )
+    elif kind == "vat":
+        choices["oversight"] = OversightDraft(vat_of=folder)
     reason = form.read_text("reason", max_length=REASON_MAX)
     start = datetime.combine(day, time()) if day else None
     return ProposalDraft(**(choices if form.is_valid else {}), start=start, reason=reason)
@@ -171,15 +184,19 @@ def _list_kinds(folder: Path, view: StoreView) -> list[str]:
     """Return the kinds of proposal that this ledger and this software allow."""
     changes_seats = ENGINES[find_engine(view.store)].changes_seats
     has_policy = separates_duties(rules_of(view.genesis), view)
+    version = rules_version(rules_of(view.genesis), view)
+    has_oversight = has_policy and version >= OVERSIGHT_SINCE
     possible = {
         "terms": view.value(terms_key(view.genesis.markets[0].market)) is not None,
         "fees": has_policy and (folder / SETTINGS).is_file(),
+        "vat": has_oversight and (folder / SETTINGS).is_file(),
         "limit": has_policy,
         "deputy": has_policy,
+        "witness": has_oversight,
         "admit": changes_seats,
         "remove": changes_seats,
         "role": True,
-        "rules": rules_version(rules_of(view.genesis), view) < RULES_VERSION,
+        "rules": version < RULES_VERSION,
     }
     return [kind for kind, is_possible in possible.items() if is_possible]
 
@@ -192,6 +209,7 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         kinds, seats = _list_kinds(context.folder.path, view), get_seats(view.genesis, view)
         policy, hosts = summarize_policy(view), list_office_validators(view.genesis, view)[-1:]
         history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
+        partners = list_approvers(view.genesis, view)
         has_elections = holds_elections(rules_of(view.genesis), view)
         personal, former = PartyRole.MEMBER | PartyRole.METER, {seat.name for seat in seats.former}
         parties = [
@@ -209,6 +227,8 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         policy=policy,
         fee_changes=list_unagreed_fees(office) if office else [],
         deputies=[(name, name) for name in seats.list_connected() if name not in hosts],
+        witnesses=[(name, name) for name in partners],
+        nobody=_NOBODY,
         kinds=kinds,
         has_elections=has_elections,
         prices=format_terms(history.terms[-1]) if history else {},

@@ -61,6 +61,7 @@ from gridpact.core.files import (
 )
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.succession.types import (
     HANDOVER,
     IMPORT,
@@ -199,6 +200,9 @@ def replace_validators(folder: Path, consortium: Consortium, options: Sequence[s
     carried = [item.key for part in parts for item in part.body.parties]
     if problems := list(check_validator_names(consortium, carried)):
         raise InputError(problems)
+    if consortium.witness and genesis.terms[0].readings != ReadingSource.METERING_OPERATOR:
+        text = "this move bills members' devices; finish it, then propose readings=files first"
+        raise InputError([Problem("--witness", text)])
     genesis = assign_validators(genesis, consortium)
     with written_aside(staging / _REPLACEMENT) as aside:
         _write_node(aside, staging / _PARTNERS, consortium, genesis)
