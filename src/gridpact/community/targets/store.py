@@ -104,7 +104,7 @@ class TargetStore:
         if (names := self._storage.list_names(f"{self._name}/heads")) is None:
             raise TargetError(
                 Message(
-                    "The copy is missing from the target. Attach its disk, or set the target again."
+                    "The target's folder cannot be found. Attach its disk, or set the target again."
                 )
             )
         return sorted(filter(_HEAD.fullmatch, names))

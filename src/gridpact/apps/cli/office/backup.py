@@ -79,6 +79,7 @@ def confirm_restore(
     from gridpact.apps.web.restored_accounts import end_restored_access
     from gridpact.community.actions.settings import ConfirmRestore
     from gridpact.community.invoicing.references import parse_issuer
+    from gridpact.community.modes.lookup import get_mode
     from gridpact.community.periods.issue_log import Numbering
 
     output = JsonOutput(command, as_json)
@@ -90,6 +91,8 @@ def confirm_restore(
         Numbering(office, runner.session.today, name).take_number() for name in sorted(issuers)
     ]
     typer.echo(f"confirmed; the next document is {' or '.join(numbers)}")
+    if get_mode(office).issuer == "seller":
+        typer.echo("Each seller's invoices continue with that seller's own numbers.")
     runner.report(outcome.findings)
     output.print(next_numbers=numbers, findings=runner.encode_findings())
 

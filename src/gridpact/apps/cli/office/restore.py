@@ -82,12 +82,12 @@ def restore(
     end_restored_access(folder)
     is_confirmed = read_restore(folder).is_confirmed
     typer.echo(f"{folder} is restored{'' if is_confirmed else ' as an unconfirmed backup'}.")
-    _print_findings(findings)
     if not (can_ask or nothing_later):
         typer.echo(
             "Without a terminal, nobody could be asked whether anything is missing. If nothing is, "
-            "delete the folder, and repeat the command with --nothing-later."
+            "delete the folder, and repeat the command with --nothing-later. Otherwise:"
         )
+    _print_findings(findings)
     for line in _list_next_steps(restoration, is_confirmed=is_confirmed):
         typer.echo(line)
     choice = read_choice(folder)

@@ -127,7 +127,9 @@ def describe_run(snapshot: Snapshot, run: Run, now: datetime) -> Iterator[Notice
         text = join_messages(" ", *_summarize(snapshot, run, now.date()))
         yield Notice([f"closed {event}"], period, subject, text)
     if not run.pending and run.failures + 1 >= MAIL_ATTEMPTS_MAX and _count_unsent(office, run):
-        text = Message("The mail server has not taken all invoices for days. Send them by hand.")
+        text = Message(
+            "Some invoices could not be sent for days. The page says why; send them there."
+        )
         subject = Message("Invoices of {period} are not sent", period=name)
         yield Notice([f"unsent {event}"], period, subject, text)
 
