@@ -26,6 +26,7 @@ from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.periods.issue_log import (
     list_own_documents,
 )
+from gridpact.community.views.devices.readings import list_stored_readings
 from gridpact.community.views.energy.retained_sales import list_own_sales
 from gridpact.community.views.period_totals import list_own_totals
 from gridpact.ledger.rules.keys import metering_key
@@ -65,6 +66,7 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         "change_requests": list_own_requests(folder, person.id),
         "preferences": preferences and msgspec.structs.asdict(preferences),
         "battery_report": read_battery_report(folder, person.id),
+        "device_readings": list_stored_readings(folder, person.id),
         "period_totals": list_own_totals(folder, person.id),
         "retained_sales": list_own_sales(folder, person.id),
         "circulars": export_deliveries(folder, person.id),

@@ -298,15 +298,22 @@ class LedgerTables:
 
     def accepted_of_kinds(self, kinds: Iterable[int], after_height: int) -> list[StoredTransaction]:
         """Read the accepted transactions of some kinds after a block, in order."""
-        # An envelope is an array whose kind follows one byte of length and one of version.
-        tags = [msgspec.msgpack.encode(int(kind)) for kind in kinds]
+        return list(self.stream_accepted(kinds, after_height))
+
+    def stream_accepted(
+        self, kinds: Iterable[int], after_height: int, sender: str = ""
+    ) -> Iterator[StoredTransaction]:
+        """Yield the rows of `accepted_of_kinds` one at a time, optionally only one sender's."""
+        # An envelope is an array whose kind and sender follow a byte of length and one of version.
+        suffix = msgspec.msgpack.encode(sender) if sender else b""
+        tags = [msgspec.msgpack.encode(int(kind)) + suffix for kind in kinds]
         is_wanted = " OR ".join(f"substr(t.envelope, 3, {len(tag)}) = ?" for tag in tags)
         query = (
             f"{_TRANSACTIONS} WHERE t.height > ? AND t.verdict = ? AND ({is_wanted}) "
             "ORDER BY t.height, t.seq"
         )
-        rows = self._rows(query, after_height, int(Verdict.ACCEPTED), *tags)
-        return [StoredTransaction(*row) for row in rows]
+        rows = self.stream_rows(query, after_height, int(Verdict.ACCEPTED), *tags)
+        return (StoredTransaction(*row) for row in rows)
 
     def sealed_payload(self, seq: int) -> bytes | None:
         """Return a transaction's sealed payload, or None if there is none or it was erased."""

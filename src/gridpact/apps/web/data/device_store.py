@@ -1,7 +1,7 @@
-"""Readings from members' own devices, stored off the ledger until the grid operator's arrive.
+"""Readings from members' own devices, stored off the ledger.
 
 Devices sign readings as they do in a live market, and validation is the same, so one device program
-serves both. The readings are shown only to the member and are never billed.
+serves both. The readings are shown to the member and compared with the billed ones.
 """
 
 from __future__ import annotations
@@ -14,10 +14,12 @@ from nacl.utils import random
 
 from gridpact.apps.web.data.description import Market
 from gridpact.community.office import INTERVAL_S, MARKET
+from gridpact.community.views.devices import readings
 from gridpact.core.codec import CodecError, Wire, decode, sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
 from gridpact.core.model import Party, Role, Verdict
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import Envelope, open_payload, signing_digest
 from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReading
@@ -30,16 +32,16 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-FILE = "devices.sqlite"
-KEPT_S = 7 * 86_400
-"""Retention time of readings in seconds. The grid operator's arrive one or several days later."""
+FILE = readings.FILE
+KEPT_S = readings.KEPT_DAYS * SECONDS_PER_DAY
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS devices (
   name TEXT PRIMARY KEY, member TEXT NOT NULL UNIQUE, public_key BLOB NOT NULL,
   nonce INTEGER NOT NULL) STRICT;
 CREATE TABLE IF NOT EXISTS readings (
   member TEXT NOT NULL, start_s INTEGER NOT NULL, version INTEGER NOT NULL,
-  import_wh INTEGER NOT NULL, export_wh INTEGER NOT NULL, PRIMARY KEY (member, start_s)
+  import_wh INTEGER NOT NULL, export_wh INTEGER NOT NULL, quality INTEGER,
+  PRIMARY KEY (member, start_s)
 ) STRICT, WITHOUT ROWID;
 """
 
@@ -69,6 +71,9 @@ class Devices:
         self._now_s, self._lock = now_s, Lock()
         self._db = sqlite3.connect(path, check_same_thread=False)
         self._db.executescript(_SCHEMA)
+        # Earlier versions did not store the quality, so their readings are never compared.
+        if not self._all("SELECT 1 FROM pragma_table_info('readings') WHERE name = 'quality'"):
+            self._db.execute("ALTER TABLE readings ADD COLUMN quality INTEGER")
 
     def describe(self) -> Market:
         """Return the market parameters that a device needs for signing."""
@@ -157,9 +162,13 @@ class Devices:
         if stored is not None and stored[0] >= reading.version:
             return Verdict.VERSION_STALE
         energies = reading.version, reading.import_wh, reading.export_wh
-        row = (member, body.slot_start_s, *energies)
-        self._db.execute("REPLACE INTO readings VALUES (?, ?, ?, ?, ?)", row)
-        self._db.execute("DELETE FROM readings WHERE start_s < ?", (now_s - KEPT_S,))
+        row = (member, body.slot_start_s, *energies, int(reading.quality))
+        self._db.execute("REPLACE INTO readings VALUES (?, ?, ?, ?, ?, ?)", row)
+        # The condition on the member lets SQLite use the primary key instead of reading all rows.
+        self._db.execute(
+            "DELETE FROM readings WHERE member IN (SELECT member FROM devices) AND start_s < ?",
+            (now_s - KEPT_S,),
+        )
         return Verdict.ACCEPTED
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:

@@ -1,8 +1,10 @@
-"""The page on which members connect a device of their own that reads their meter."""
+"""The page on which members connect a meter reader, and compare it with the billed readings."""
 
 from __future__ import annotations
 
-from typing import Any
+from datetime import date
+from functools import lru_cache
+from typing import Any, NamedTuple
 
 from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
@@ -19,12 +21,48 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.trading.connections import name_meter
 from gridpact.community.trading.meters import plan_meter_key
+from gridpact.community.views.devices import comparison
+from gridpact.community.views.devices.questions import describe_differences, find_answer
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SEED_BYTES
 from gridpact.simulation.live import DeviceKey
 
 PATH = "/me/device"
+
+
+class DeviceCheck(NamedTuple):
+    """The comparison of a member's device with the billed readings, as pages show it."""
+
+    days: list[comparison.ComparedDay]
+    """The compared days, the latest first."""
+    differences: list[Message]
+    """The sentences on a lasting difference, if there is one."""
+    answered_on: date | None
+    """The day on which the office has chosen to leave the billed readings as they are."""
+
+
+def check_device(context: RequestContext) -> DeviceCheck | None:
+    """Compare the signed-in member's device; return None if no day can be compared."""
+    if context.folder.community is None:
+        return None
+    snapshot, member = context.community.read(), context.member
+    # A market's blocks have to be searched, so the result stays until the office changes anything.
+    version = snapshot.office.folder, snapshot.office_marks, context.today
+    results = _get_results(version) if context.folder.has_market else {}
+    if member not in results:
+        results[member] = comparison.compare_devices(snapshot.office, [member]).get(member)
+    if (result := results[member]) is None or not result.days:
+        return None
+    answer = find_answer(context.folder.path, member, result.lasting) if result.lasting else None
+    days = sorted(result.days, key=lambda day: day.day, reverse=True)
+    return DeviceCheck(days, describe_differences(result.lasting), answer.day if answer else None)
+
+
+@lru_cache(maxsize=1)
+def _get_results(version: object) -> dict[str, comparison.DeviceComparison | None]:
+    """Return the cache of a version's comparisons by member; a new version empties it."""
+    return {}
 
 
 @get(PATH, guards=MEMBERS_ONLY, sync_to_thread=True)
@@ -95,4 +133,6 @@ def _render_page(request: WebRequest, form: Form) -> Response[str]:
         can_connect=registry is not None or context.folder.is_demo,
         has_device=registry is not None and registry.has_device(context.member),
         is_local=is_local(context.address),
+        check=check_device(context),
+        rule=comparison,
     )

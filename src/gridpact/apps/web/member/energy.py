@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from datetime import date, datetime
+from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot
@@ -14,6 +14,7 @@ from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
 from gridpact.community.views.summary.types import Saving
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.energy.tables.calendar import midnight_s
 
 _UG_PER_MG = 1000
 LIVE_SLOTS = 2
@@ -79,13 +80,13 @@ class EnergyReader:
 
     def _read_device_days(self) -> dict[date, list[Slot]]:
         days: dict[date, list[Slot]] = defaultdict(list)
-        community = self._context.folder.community
-        readings = community.devices.list_readings(self._member, 0) if community else []
+        community, zone = self._context.folder.community, self._context.now.tzinfo or UTC
+        since_s = midnight_s(self._settled[1] + timedelta(days=1), zone) if self._settled else 0
+        readings = community.devices.list_readings(self._member, since_s) if community else []
         for start_s, import_wh, export_wh in readings:
-            day = datetime.fromtimestamp(start_s, self._context.now.tzinfo).date()
-            if self._settled is None or day > self._settled[1]:
-                end_s, quality = start_s + INTERVAL_S, SlotQuality.MEASURED
-                days[day].append(Slot(start_s, end_s, import_wh, export_wh, 0, 0, 0, 0, 0, quality))
+            day = datetime.fromtimestamp(start_s, zone).date()
+            end_s, quality = start_s + INTERVAL_S, SlotQuality.MEASURED
+            days[day].append(Slot(start_s, end_s, import_wh, export_wh, 0, 0, 0, 0, 0, quality))
         return dict(days)
 
     def read_split(self) -> Split | None:

@@ -23,6 +23,7 @@ from gridpact.apps.web.member.allowances import offers_allowances
 from gridpact.apps.web.member.best_time import find_best_time
 from gridpact.apps.web.member.certificates import offers_certificates
 from gridpact.apps.web.member.daily_bills import list_daily_bills
+from gridpact.apps.web.member.devices import check_device
 from gridpact.apps.web.member.energy import EnergyReader
 from gridpact.apps.web.member.grid_limits import summarize_grid_limits
 from gridpact.apps.web.member.invoices import InvoiceRow, list_rows
@@ -71,6 +72,7 @@ def show_overview(
         billed_until=find_late_billed_day(context) if person and has_left else None,
         supply=supply,
         news=supply.list_news(context.translator) if supply else [],
+        device=check_device(context) if person and not is_refresh else None,
         split=reader.read_split(),
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,

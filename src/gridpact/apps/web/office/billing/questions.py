@@ -62,6 +62,11 @@ _REMEDIES = {
         Message("Show members"),
         "/office/members",
     ),
+    "device_differs": (
+        Message("A member's meter reader differs"),
+        Message("Show readings"),
+        "/office/readings",
+    ),
     "supplier_duties": (
         Message("Large plants bring a supplier's duties"),
         Message("Show members"),
@@ -110,7 +115,7 @@ def _build_task(question: Question) -> Task:
         path += f"?{urlencode({'tariff': finding.values['tariff']})}"
     elif (finding.code, question.value) == ("column_doubtful", FEE):  # No field could take it.
         action, path = Message("Add a manual row"), "/office/corrections"
-    elif question.member:
+    elif question.member and finding.code != "device_differs":
         action, path = Message("Enter details"), f"/office/members/{question.member}/edit"
     answer = {"question": question.id, "seen": hash_question(question)}
     return Task(title, finding.message, action, path, "help", answer=answer)

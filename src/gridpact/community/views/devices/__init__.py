@@ -1,0 +1,1 @@
+"""Readings of members' own devices, and their comparison with the billed readings."""
