@@ -82,7 +82,7 @@ def align_intervals(
             raise InputError([Problem(day.isoformat(), message)])
         is_changed = False
         for member, energy in latest.items():
-            points, old = [_add_up(point, count) for point in energy.points], before[member]
+            points, old = [add_up(point, count) for point in energy.points], before[member]
             target = result.imported if (member, day) in energies else result.stored
             if old is not None and points == old.points:
                 target.pop((member, day), None)
@@ -98,7 +98,7 @@ def _count(point: MarkedPoint) -> int:
     return len(point.taken_wh or point.given_wh)
 
 
-def _add_up(point: MarkedPoint, count: int) -> MarkedPoint:
+def add_up(point: MarkedPoint, count: int) -> MarkedPoint:
     """Return a day's readings in `count` intervals, each with the marks of its parts."""
     size = max(_count(point) // count, 1)
     taken, given, allocated, sold = (

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 ID_LENGTH_MIN = 8
 """A metering point's id of at least this many letters and digits is found inside other text."""
-_EXPORTS = (Role.EXPORT, Role.GENERATION)
+EXPORTS = (Role.EXPORT, Role.GENERATION)
 
 
 class MeterFiles(NamedTuple):
@@ -105,7 +105,7 @@ def _assign_series(
     wh = np.zeros((4, len(points), len(data.starts_s)), dtype=np.int64)
     sources: dict[tuple[int, int], tuple[str, NDArray[np.uint8]]] = {}
     warnings: list[Message] = []
-    for series in _select_grid_series(data.series, warnings):
+    for series in select_grid_series(data.series, warnings):
         candidates = finder.find_holdings(series)
         target = _choose_holding(series, candidates)
         if target is None:
@@ -144,7 +144,7 @@ def _merge_flags(
     return np.where(overlap, np.maximum(flags, series.flags), np.minimum(flags, series.flags))
 
 
-def _select_grid_series(
+def select_grid_series(
     all_series: Sequence[MeterSeries], warnings: list[Message]
 ) -> Iterator[MeterSeries]:
     """Yield the series that describe each meter's exchange with the grid."""
@@ -185,7 +185,7 @@ def _choose_holding(
     series: MeterSeries, candidates: Sequence[Holding]
 ) -> tuple[int, Holding] | None:
     """Return the direction of a series, and the first candidate metering point that allows it."""
-    directions = [FED_IN, TAKEN] if series.role in _EXPORTS else [TAKEN, FED_IN]
+    directions = [FED_IN, TAKEN] if series.role in EXPORTS else [TAKEN, FED_IN]
     # Some portals label every meter's energy as consumption, so the member table decides.
     if series.role_is_stated and series.role is not Role.LOAD:
         directions.pop()
@@ -198,7 +198,7 @@ def _choose_holding(
 
 def _describe_unassigned(series: MeterSeries, candidates: Sequence[Holding]) -> Message:
     consumption, feed_in = Message("consumption"), Message("feed-in")
-    quantity, other = (feed_in, consumption) if series.role in _EXPORTS else (consumption, feed_in)
+    quantity, other = (feed_in, consumption) if series.role in EXPORTS else (consumption, feed_in)
     energy = Energy(int(series.energy_wh.sum()))
     file, _, column = series.origin.partition(", column ")
     origin = Message("{file}, column {column}", file=file, column=column) if column else file

@@ -91,7 +91,7 @@ def keep_final_values(stored: MarkedPoint, imported: MarkedPoint) -> MarkedPoint
     """Return the imported readings, except where a provisional value would replace a final one."""
     if not imported.provisional:
         return imported
-    old, new = _get_registers(stored), _get_registers(imported)
+    old, new = get_registers(stored), get_registers(imported)
     count = len(stored.taken_wh or stored.given_wh)
     final = set(range(count)).difference(stored.estimated, stored.provisional)
     if list(map(len, old)) != list(map(len, new)):
@@ -114,7 +114,8 @@ def keep_final_values(stored: MarkedPoint, imported: MarkedPoint) -> MarkedPoint
     )
 
 
-def _get_registers(point: MarkedPoint) -> tuple[list[int], ...]:
+def get_registers(point: MarkedPoint) -> tuple[list[int], ...]:
+    """Return a point's consumption and feed-in, and the allocated part of each."""
     return point.taken_wh, point.given_wh, point.allocated_wh, point.sold_wh
 
 
