@@ -158,6 +158,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees a booking that waits for approval."
 
+      - alert: GridpactReadingsDisputed
+        expr: gridpact_condition{name="readings-disputed"} == 1
+        # The office and the witness may import a correction some minutes apart.
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees readings that differ, or were settled unconfirmed."
+
+      - alert: GridpactNoticesOpen
+        expr: gridpact_condition{name="notices-open"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees changes that no partner has acknowledged."
+
+      - alert: GridpactWitnessIneligible
+        expr: gridpact_condition{name="witness-ineligible"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} knows no witness that can confirm readings."
+
       - alert: GridpactMonitoringIncomplete
         expr: gridpact_condition{name="unreadable"} == 1
         for: 10m

@@ -32,6 +32,8 @@ from gridpact.ledger.rules.grid_limits import KeyReader
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.witness import get_witness
 
+ALL_DAYS = "0000-01-01", "9999-12-31"
+
 
 class Cause(StrEnum):
     """The reason why a metering point's day is pending. The first four are those of `Reason`."""
@@ -46,11 +48,11 @@ class Cause(StrEnum):
     """Slots were settled with unconfirmed readings, which the office has changed since."""
 
 
-_OBJECTIONS = {Cause.DIFFERENT, Cause.NOT_IN_FILES, Cause.ESTIMATED}
+OBJECTIONS = {Cause.DIFFERENT, Cause.NOT_IN_FILES, Cause.ESTIMATED}
 
 
 class PendingPoint(NamedTuple):
-    """A metering point that is not confirmed, with its energy of the day on the ledger."""
+    """A metering point that is not confirmed, with the day's readings or else its estimates."""
 
     point: str
     """Empty for `Cause.REPLACED`, which has the energy of all of the member's settled slots."""
@@ -78,7 +80,7 @@ class PendingMember(NamedTuple):
         return (
             self.is_settled
             or self.status == Status.SETTLED_UNCONFIRMED
-            or any(point.cause in _OBJECTIONS for point in self.points)
+            or any(point.cause in OBJECTIONS for point in self.points)
         )
 
 
@@ -90,7 +92,11 @@ class PendingDay(NamedTuple):
 
 
 def list_pending_days(
-    state: KeyReader, market: str, days: Iterable[str] | None = None
+    state: KeyReader,
+    market: str,
+    days: Iterable[str] | None = None,
+    *,
+    within: tuple[str, str] = ALL_DAYS,
 ) -> list[PendingDay]:
     """Return the days that wait for the witness or for a release, in order; none without a witness.
 
@@ -98,6 +104,7 @@ def list_pending_days(
         days: the days that are to be billed; the result is then exact, as for `BILL_DAY`. Without
             them, all open days are read, and those that nothing needs are left out: readings from
             before the first invoice's days, and billed days that have not changed.
+        within: the first and the last day to read.
     """
     if not get_witness(state):
         return []
@@ -106,7 +113,7 @@ def list_pending_days(
     wanted = known if days is None else known.intersection(days)
     names = sorted({*map(owner_of, state.keys("membership/")), *_list_metered(state)})
     pending = []
-    for day in sorted(day for day in wanted if day >= first_day):
+    for day in sorted(day for day in wanted if max(first_day, within[0]) <= day <= within[1]):
         if has_day_ended(state, market, day):
             continue
         checks = [read_check(state, market, name, day) for name in names]
@@ -216,17 +223,26 @@ def _describe_member(
         for point in (file.points if file else ())
         if point.point in stated or not is_compared
     ]
-    points += [
-        PendingPoint(name, stated.get(name, Cause.NOT_ON_LEDGER), 0, 0)
-        for name in (file.missing if file else ())
-    ]
+    if file is not None and file.missing:
+        taken_wh, given_wh = _sum_settled_wh(state, market, item.member, day)
+        taken_wh = max(0, taken_wh - sum(sum(point.taken_wh) for point in file.points))
+        given_wh = max(0, given_wh - sum(sum(point.given_wh) for point in file.points))
+        for name in file.missing:
+            cause = stated.get(name, Cause.NOT_ON_LEDGER)
+            points.append(PendingPoint(name, cause, taken_wh, given_wh))
+            taken_wh = given_wh = 0  # Slots have one estimate for all of a member's points.
     # A dishonest witness may object to a point that the member does not have.
     strangers = sorted(stated.keys() - {point.point for point in points})
     points += [PendingPoint(name, stated[name], 0, 0) for name in strangers]
     if status == Status.SETTLED_UNCONFIRMED:
-        traded = state.get(traded_key(item.member, market, day), TradedDay)
-        slots = traded.slots if traded else []
-        totals_wh = sum(slot.import_wh for slot in slots), sum(slot.export_wh for slot in slots)
+        totals_wh = _sum_settled_wh(state, market, item.member, day)
         points.append(PendingPoint("", Cause.REPLACED, *totals_wh))
     releasers = check.releasers if check.released == item.digest else []
     return PendingMember(item.member, item.digest, status, points, any(check.used), releasers)
+
+
+def _sum_settled_wh(state: StateReader, market: str, member: str, day: str) -> tuple[int, int]:
+    """Return the import and the export with which a member's slots were settled."""
+    traded = state.get(traded_key(member, market, day), TradedDay)
+    slots = traded.slots if traded else []
+    return sum(slot.import_wh for slot in slots), sum(slot.export_wh for slot in slots)

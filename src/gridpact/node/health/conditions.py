@@ -7,29 +7,24 @@ because a service manager may restart a node that reports an error, and that wou
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from pathlib import Path
 
-from gridpact.core.codec import WireType, decode
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.ledger.limits.approvals import count_missing_approvals
-from gridpact.ledger.limits.types import get_requests, requests_key
-from gridpact.ledger.policy.office import get_deputy, has_deputy_taken_over
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.guard.report import read_report
 from gridpact.node.health.metrics import Condition
+from gridpact.node.health.office_conditions import check_office
+from gridpact.node.health.stored_state import StoredState
 from gridpact.node.health.voting_monitor import has_retired_key
 from gridpact.node.membership.accepted_keys import read_rotations
 from gridpact.node.membership.layout import LEDGER, SIGNER
 from gridpact.node.membership.settings import NODE
-from gridpact.node.office_copy.status import read_copy_status
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.unusual_bookings import BookingSearch
@@ -38,17 +33,6 @@ REVIEWED = "reviewed-bookings.txt"
 """File with the height up to which a person has reviewed the unusual bookings."""
 STALLED_AFTER_S = 60
 """Time without a block after which a waiting request is stuck; a change of leader takes seconds."""
-
-
-class _StoredState:
-    """Implements `StateReader` on a store."""
-
-    def __init__(self, store: LedgerStore) -> None:
-        self.store, self.genesis = store, store.genesis
-
-    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
-        encoded = self.store.encoded_value(key)
-        return None if encoded is None else decode(wire_type, encoded)
 
 
 class Monitor:
@@ -75,15 +59,14 @@ class Monitor:
                 closing(LedgerStore.open(self._home / LEDGER, writable=False)) as store,
                 store.one_moment(),
             ):
-                state = _StoredState(store)
+                state = StoredState(store)
                 if has_retired_key(self._home / SIGNER, state.genesis, state):
                     # The key is the cause of these, and their remedies would mislead.
                     effects = {"behind", "stalled", "not-ready"}
                     conditions = [item for item in conditions if item.name not in effects]
                     conditions.insert(0, _describe_retired_key())
                 conditions.extend(_check_evidence(self._home, state, node))
-                conditions.extend(_check_office(self._home, state))
-                conditions.extend(_check_approvals(state))
+                conditions.extend(check_office(self._home, state))
                 conditions.extend(self._check_bookings(store))
         except (GridpactError, OSError) as error:
             message = Message("A file cannot be read, so some problems may go unnoticed.")
@@ -204,7 +187,7 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
         yield Condition("second-copy", message, remedy)
 
 
-def _check_evidence(home: Path, state: _StoredState, node: NodeState | None) -> Iterator[Condition]:
+def _check_evidence(home: Path, state: StoredState, node: NodeState | None) -> Iterator[Condition]:
     if node is not None:
         names = set(node.double_signers)
     else:
@@ -223,46 +206,3 @@ def _check_evidence(home: Path, state: _StoredState, node: NodeState | None) -> 
             "FOLDER`. Otherwise remove the validator."
         )
         yield Condition("double-signing", message, remedy)
-
-
-def _check_office(home: Path, state: _StoredState) -> Iterator[Condition]:
-    if (copy := read_copy_status(home, state.genesis, state)) is None:
-        return
-    # A new consortium needs time for its first copy and its vote on a deputy, and has no money yet.
-    has_bookings = bool(state.store.keys_with_prefix("bookings/"))
-    is_new = copy.state == "missing" and not has_bookings
-    if copy.is_stale(time.time()) and not is_new:
-        message = Message("The copy of the office's records is not current.")
-        remedy = Message("`gridpact community copy FOLDER` shows the reason and the remedy.")
-        yield Condition("stale-copy", message, remedy)
-    deputy = get_deputy(state.genesis, state)
-    if has_bookings and (deputy is None or has_deputy_taken_over(state.genesis, state)):
-        message = Message("No deputy could take over if the office were lost.")
-        remedy = Message(
-            "A partner runs `gridpact community deputy FOLDER`, and proposes the key that it "
-            "prints."
-        )
-        yield Condition("no-deputy", message, remedy)
-
-
-def _check_approvals(state: _StoredState) -> Iterator[Condition]:
-    store, prefix = state.store, requests_key("")
-    header_s = store.record(store.height()).time_s if store.height() else 0
-    now_s = compute_market_time_s(state.genesis, time.time(), header_s)
-    count = sum(
-        now_s < request.expires_s
-        and not request.rejections
-        and count_missing_approvals(state.genesis, state, request) > 0
-        for key in store.keys_with_prefix(prefix)
-        for request in get_requests(state, key.removeprefix(prefix)).requests
-    )
-    if count:
-        message = Message(
-            "{count} booking waits for a partner's approval.",
-            "{count} bookings wait for a partner's approval.",
-            count=count,
-        )
-        remedy = Message(
-            "A partner approves or rejects; see `gridpact validator approval list FOLDER`."
-        ).in_browser(Message("A partner approves or rejects under Manual bookings."))
-        yield Condition("approval-waiting", message, remedy)

@@ -17,10 +17,12 @@ from gridpact.core.model.certificates import UseLine
 from gridpact.ledger.allowances.keys import ALLOWANCE_LEAVES
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
+from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.goods.books import BOOK_LEAVES
 from gridpact.ledger.kernel import Document, Entry, owner_of
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import SALT_BYTES, open_payload
+from gridpact.ledger.oversight.types import NEW_POINTS
 from gridpact.ledger.rules.keys import (
     ballot_key,
     closure_key,
@@ -115,6 +117,7 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                     {"grid": grid} if (grid := open_namespaces("grid-limits", "connection")) else {}
                 ),
                 **({"rating": rating} if (rating := open_namespaces("rating")) else {}),
+                **({"checks": checks} if (checks := open_namespaces(CHECK, NEW_POINTS)) else {}),
                 "annual_totals": {
                     year: {f"{kind.name.lower()}_nano": amount for kind, amount in totals.items()}
                     for year, totals in store.annual_totals(participant).items()
@@ -142,7 +145,8 @@ def _party(entries: Mapping[str, Entry], party: str) -> object:
     entry = entries.get(party_key(party))
     if entry is None or not isinstance(entry.value, Party):
         return None
-    roles = [role.name.lower() for role in Role(entry.value.roles) if role.name]
+    # That bit only names the first witness in a genesis file, and permits nothing.
+    roles = [role.name.lower() for role in Role(entry.value.roles) & ~Role.WITNESS if role.name]
     return {
         "id": party,
         "public_key": entry.value.public_key.hex(),

@@ -117,6 +117,9 @@ tests:
       - {series: 'gridpact_condition{instance="a", name="stale-copy"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="no-deputy"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="approval-waiting"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="readings-disputed"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="notices-open"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="witness-ineligible"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="unreadable"}', values: 1x70 stale}
     alert_rule_test:
       - eval_time: 65m
@@ -178,6 +181,24 @@ tests:
           - exp_labels: {severity: info, instance: a, name: approval-waiting}
             exp_annotations: {summary: "a sees a booking that waits for approval."}
       - {eval_time: 72m, alertname: GridpactApprovalWaiting}
+      - eval_time: 65m
+        alertname: GridpactReadingsDisputed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: readings-disputed}
+            exp_annotations: {summary: "a sees readings that differ, or were settled unconfirmed."}
+      - {eval_time: 72m, alertname: GridpactReadingsDisputed}
+      - eval_time: 65m
+        alertname: GridpactNoticesOpen
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: notices-open}
+            exp_annotations: {summary: "a sees changes that no partner has acknowledged."}
+      - {eval_time: 72m, alertname: GridpactNoticesOpen}
+      - eval_time: 65m
+        alertname: GridpactWitnessIneligible
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: witness-ineligible}
+            exp_annotations: {summary: "a knows no witness that can confirm readings."}
+      - {eval_time: 72m, alertname: GridpactWitnessIneligible}
       - eval_time: 65m
         alertname: GridpactMonitoringIncomplete
         exp_alerts:

@@ -31,7 +31,7 @@ from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.guard.files import EVIDENCE, write_evidence
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.guard.witness import Evidence
-from gridpact.node.health import conditions
+from gridpact.node.health import office_conditions
 from gridpact.node.health.conditions import STALLED_AFTER_S, Monitor
 from gridpact.node.health.metrics import Health, Metrics
 from gridpact.node.health.voting_monitor import BEHIND_AFTER_S
@@ -224,7 +224,7 @@ def test_the_copy_the_deputy_and_approvals(tmp_path, monkeypatch):
     number = run("proposal", "new", folder, "--deputy", f"validator-2={DEPUTY.public.hex()}")
     approve_by_partners(folder, number.split()[1])
     current = CopyStatus("current", True, None, [], None, 0, "", False, True)
-    monkeypatch.setattr(conditions, "read_copy_status", lambda *_: current)
+    monkeypatch.setattr(office_conditions, "read_copy_status", lambda *_: current)
     assert office.report() == []
 
 

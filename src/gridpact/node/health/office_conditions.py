@@ -1,0 +1,125 @@
+"""The conditions that concern the office: its copy, and the decisions that wait for a partner."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from gridpact.core.text.translation import Message
+from gridpact.ledger.limits.approvals import count_missing_approvals
+from gridpact.ledger.limits.types import get_requests, requests_key
+from gridpact.ledger.oversight.confirmations import may_confirm
+from gridpact.ledger.oversight.pending import list_disputed_days
+from gridpact.ledger.oversight.types import list_notices
+from gridpact.ledger.policy.office import get_deputy, has_deputy_taken_over
+from gridpact.ledger.rules.witness import get_witness
+from gridpact.node.engine.clock import compute_market_time_s
+from gridpact.node.health.metrics import Condition
+from gridpact.node.health.stored_state import StoredState
+from gridpact.node.office_copy.status import read_copy_status
+
+
+def check_office(home: Path, state: StoredState) -> Iterator[Condition]:
+    """Yield the conditions that concern the office. All of them are warnings."""
+    yield from _check_copy(home, state)
+    yield from _check_approvals(state)
+    yield from check_readings(state)
+    yield from check_notices(state)
+    yield from _check_witness(state)
+
+
+def _check_copy(home: Path, state: StoredState) -> Iterator[Condition]:
+    if (copy := read_copy_status(home, state.genesis, state)) is None:
+        return
+    # A new consortium needs time for its first copy and its vote on a deputy, and has no money yet.
+    has_bookings = bool(state.store.keys_with_prefix("bookings/"))
+    is_new = copy.state == "missing" and not has_bookings
+    if copy.is_stale(time.time()) and not is_new:
+        message = Message("The copy of the office's records is not current.")
+        remedy = Message("`gridpact community copy FOLDER` shows the reason and the remedy.")
+        yield Condition("stale-copy", message, remedy)
+    deputy = get_deputy(state.genesis, state)
+    if has_bookings and (deputy is None or has_deputy_taken_over(state.genesis, state)):
+        message = Message("No deputy could take over if the office were lost.")
+        remedy = Message(
+            "A partner runs `gridpact community deputy FOLDER`, and proposes the key that it "
+            "prints."
+        )
+        yield Condition("no-deputy", message, remedy)
+
+
+def _check_approvals(state: StoredState) -> Iterator[Condition]:
+    store, prefix = state.store, requests_key("")
+    header_s = store.record(store.height()).time_s if store.height() else 0
+    now_s = compute_market_time_s(state.genesis, time.time(), header_s)
+    count = sum(
+        now_s < request.expires_s
+        and not request.rejections
+        and count_missing_approvals(state.genesis, state, request) > 0
+        for key in store.keys_with_prefix(prefix)
+        for request in get_requests(state, key.removeprefix(prefix)).requests
+    )
+    if count:
+        message = Message(
+            "{count} booking waits for a partner's approval.",
+            "{count} bookings wait for a partner's approval.",
+            count=count,
+        )
+        remedy = Message(
+            "A partner approves or rejects; see `gridpact validator approval list FOLDER`."
+        ).in_browser(Message("A partner approves or rejects under Approvals."))
+        yield Condition("approval-waiting", message, remedy)
+
+
+def check_readings(state: StoredState) -> Iterator[Condition]:
+    """Yield a condition if readings differ, or if slots were settled with unconfirmed ones."""
+    if get_witness(state) and (days := list_disputed_days(state, state.read_irregular_checks())):
+        message = Message(
+            "The readings of {count} day differ from the witness's files, or were settled without "
+            "its confirmation.",
+            "The readings of {count} days differ from the witness's files, or were settled "
+            "without its confirmation.",
+            count=len(days),
+        )
+        remedy = Message(
+            "The office corrects them, or a third validator releases them; see "
+            "`gridpact validator approval list FOLDER`."
+        ).in_browser(
+            Message("The office corrects them, or a third validator releases them under Approvals.")
+        )
+        yield Condition("readings-disputed", message, remedy)
+
+
+def check_notices(state: StoredState) -> Iterator[Condition]:
+    """Yield a condition if the office has made changes that no partner has acknowledged."""
+    if count := sum(len(list_notices(state, market.market)) for market in state.genesis.markets):
+        message = Message(
+            "{count} change by the office waits for a partner's acknowledgement.",
+            "{count} changes by the office wait for a partner's acknowledgement.",
+            count=count,
+        )
+        remedy = Message(
+            "A partner asks the office for its evidence, and acknowledges the notices; see "
+            "`gridpact validator approval list FOLDER`."
+        ).in_browser(
+            Message(
+                "A partner asks the office for its evidence, and acknowledges the notices under "
+                "Approvals."
+            )
+        )
+        yield Condition("notices-open", message, remedy)
+
+
+def _check_witness(state: StoredState) -> Iterator[Condition]:
+    if (witness := get_witness(state)) and not may_confirm(state.genesis, state):
+        message = Message(
+            "The witness {name} cannot confirm readings, because it has no seat or has taken the "
+            "office over.",
+            name=witness,
+        )
+        remedy = Message(
+            "Every day needs a release until the validators name another witness with "
+            "`gridpact validator proposal new FOLDER --witness NAME`."
+        ).in_browser(Message("Every day needs a release until a proposal names another witness."))
+        yield Condition("witness-ineligible", message, remedy)
