@@ -34,6 +34,7 @@ from gridpact.community.actions.types import (
 )
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.governance.vat_checks import project_vat_declaration
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.mail_server.failures import MailFailure
 from gridpact.community.modes.lookup import get_mode
@@ -46,6 +47,7 @@ from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
 from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.trading.market_days import project_billing
+from gridpact.community.trading.unconfirmed_days import check_billed_days
 from gridpact.community.views.checks import check_drafts
 from gridpact.community.views.office_copy import check_copied, read_status, require_copied
 from gridpact.community.views.questions import apply_answers, check_questions
@@ -101,9 +103,11 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         ]
         if bills or not read_bills(office, self.period):  # Otherwise it only writes missing files.
             findings += check_questions(office, self.period)
+            findings += check_billed_days(office)
         if has_limit(office):
             billed, _ = project_billing(office, get_mode(office).plan_day_billing())
-            findings += check_limit(billed, plan_issue(billed, self.period, bills))
+            tasks = plan_issue(billed, self.period, bills)
+            findings += check_limit(project_vat_declaration(billed), tasks)
         return Plan(bills, findings, hash_documents(documents))
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> ActionOutcome[IssuedFiles]:

@@ -21,6 +21,8 @@ from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.ledger.days.types import (
     BillDay,
     MemberDay,
+    ReportDay,
+    SetMembership,
     SettleDay,
     member_day_key,
 )
@@ -163,6 +165,9 @@ def note_further_corrections(office: Office, tasks: Sequence[Task]) -> list[Find
 def _find_invoiced_days(office: Office, tasks: Sequence[Task]) -> set[str]:
     """Return the invoiced days that the planned transactions settle or bill again."""
     days = {task.body.day for task in tasks if isinstance(task.body, SettleDay | BillDay)}
+    if days and office.witness and not any(isinstance(t.body, SetMembership) for t in tasks):
+        # Corrections that have waited for the witness were shown with the import that caused them.
+        days &= {task.body.day for task in tasks if isinstance(task.body, ReportDay)}
     issued = office.issued_periods() if days else ()
     return {day for day in days if office.settings.period(date.fromisoformat(day)) in issued}
 

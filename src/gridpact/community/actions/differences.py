@@ -22,20 +22,24 @@ from gridpact.community.database.period_facts import (
     MEMBER,
     PRICES,
     TARIFF,
+    VAT,
     read_period_facts,
     save_period_facts,
 )
 from gridpact.community.database.timeline import save_tariffs
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.governance.fee_checks import require_agreed_fees
+from gridpact.community.governance.vat_checks import require_agreed_vat
 from gridpact.community.invoicing.printable import is_printable
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET
 from gridpact.community.periods.differences import record_earlier_edits
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.periods.open_differences import BILL, build_answers
-from gridpact.community.readings.staleness import describe_waiting_days
+from gridpact.community.readings.staleness import describe_waiting_days, simulate
 from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.trading.unconfirmed_days import require_confirmed
 from gridpact.community.views.correction_plan import CorrectionPlan, plan_correction
 from gridpact.community.views.timeline_questions import (
     list_first_day_questions,
@@ -44,6 +48,7 @@ from gridpact.community.views.timeline_questions import (
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message, Money, join_messages, verbatim
 from gridpact.core.units import NANO_PER_CENT
+from gridpact.ledger.oversight.pending import list_pending_days
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -138,10 +143,18 @@ def check_plan(office: Office, plan: CorrectionPlan) -> list[Finding]:
     """Return each member's amount, and the findings on billing some differences.
 
     Raises:
-        InputError: the validators have not agreed to the fees.
+        InputError: the validators have not agreed to the fees or the VAT, or the witness has not
+            confirmed a day that would be settled again.
     """
     for period, _ in plan.select(FEES):
         require_agreed_fees(office, period)
+    for period, seller in plan.select(VAT):
+        if not seller:
+            require_agreed_vat(office, period)
+    if office.witness and plan.settlement:
+        # Nothing would remember the corrected prices until the day is confirmed.
+        _, days = simulate(office, [*plan.enrolment, *plan.settlement])
+        require_confirmed(office, "", list_pending_days(office.view, MARKET, map(str, days)))
     findings = [
         *list_findings("correction", Level.NOTE, _describe_amounts(office, plan)),
         *list_findings("waiting_days", Level.CONFIRM, describe_waiting_days(plan.waiting)),

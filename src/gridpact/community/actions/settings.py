@@ -17,6 +17,7 @@ from gridpact.community.actions.settings_file import (
 from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
 from gridpact.community.findings import Finding, Level
 from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.mail_password import store_mail_password
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
@@ -60,7 +61,7 @@ class SaveSettings(Action[list[str], int]):
                 keys.append(f"{table}.password")
         summary = Message("Changed: {fields}.", fields=", ".join(keys))
         has_new_vat = any(key.partition(".")[0] == "vat" for key in keys)
-        findings = get_mode(office).check_prices() if has_new_vat else []
+        findings = [*get_mode(office).check_prices(), *check_vat(office)] if has_new_vat else []
         if any(key.startswith(("fees.", "prices.fee_per_month")) for key in keys):
             findings = [*findings, *check_fees(office)]
         return ActionOutcome(days, summary if keys else Message("Nothing has changed."), findings)

@@ -161,7 +161,7 @@ class Mode(ABC):
         return ()
 
     def list_unbilled_days(self) -> list[date]:
-        """Return the days that a market has made final, and that are on no period's bill yet."""
+        """Return a market's final or complete shared days that are on no period's bill yet."""
         return []
 
     def plan_day_billing(self, pending: Sequence[Task] = ()) -> list[Task]:

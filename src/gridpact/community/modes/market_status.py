@@ -9,9 +9,17 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.seats import list_awaiting_vote
+from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.membership.keys import describe_pending_keys
 from gridpact.community.office import LEDGER, MARKET, node_command
 from gridpact.community.payments.approval_summaries import read_requests
+from gridpact.community.trading.unconfirmed_days import (
+    check_billed_days,
+    describe_unconfirmed,
+    list_unconfirmed_days,
+)
+from gridpact.core.text.amounts import counted
+from gridpact.ledger.oversight.types import list_notices
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.client.submission import read_peer_status, runs_by_itself
@@ -51,7 +59,8 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
     elif runs_by_itself(office.folder / LEDGER):
         yield from _describe_network(office)
     yield from describe_pending_keys(office, people)
-    yield from (f"! {finding}" for finding in check_fees(office))
+    yield from (f"! {finding}" for finding in (*check_fees(office), *check_vat(office)))
+    yield from _describe_oversight(office)
     for item in list_awaiting_vote(office.folder):
         command = shlex.join(["gridpact", "validator", "proposal", "list", str(office.folder)])
         yield (
@@ -62,6 +71,14 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
     for what, since_s, responsible in list_overdue_work(office, people):
         since = f" since {format_time(since_s)}" if since_s else ""
         yield f"! overdue{since}: {what}; responsible: {responsible}"
+
+
+def _describe_oversight(office: Office) -> Iterator[str]:
+    waiting = describe_unconfirmed(office, list_unconfirmed_days(office))
+    yield from (f"! {text}" for text in (*waiting, *check_billed_days(office)))
+    if count := len(list_notices(office.view, MARKET)):
+        command = shlex.join(["gridpact", "validator", "approval", "list", str(office.folder)])
+        yield f"{counted(count, 'notice')} for a partner to acknowledge; see `{command}`"
 
 
 def _describe_requests(office: Office, people: Sequence[Person]) -> Iterator[str]:

@@ -21,7 +21,11 @@ from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.trading.connections import plan_connections
 from gridpact.community.trading.grid_limits import plan_grid_rules, plan_routes
-from gridpact.community.trading.market_days import list_unbilled_days, plan_day_billing
+from gridpact.community.trading.market_days import (
+    list_deferred_days,
+    list_unbilled_days,
+    plan_day_billing,
+)
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
 from gridpact.community.trading.terms import format_terms
@@ -96,7 +100,7 @@ class Trading(Mode):
         return []  # Trades follow from orders, which no grid operator's key reproduces.
 
     def list_unbilled_days(self) -> list[date]:
-        return list_unbilled_days(self.office)
+        return [*list_deferred_days(self.office), *list_unbilled_days(self.office)]
 
     def plan_day_billing(self, pending: Sequence[Task] = ()) -> list[Task]:
         return plan_day_billing(self.office, pending)

@@ -30,6 +30,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel.memory_state import PlainState
 from gridpact.ledger.rules.interfaces import DeferredContext
+from gridpact.ledger.rules.witness import WITNESS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -111,10 +112,12 @@ def describe_waiting_days(waiting: Mapping[date, list[str]]) -> Iterator[Message
 def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[date]]:
     """Apply transactions to a copy of the state.
 
-    Return that copy, and the days whose settlement changes or is rejected.
+    Return that copy, and the days whose settlement changes or is rejected. The copy has no witness,
+    so it shows the amounts that follow once the readings are confirmed.
     """
     rules = rules_of(office.genesis)
     state = office.entries.copy_for_simulation()
+    state.entries.pop(WITNESS, None)
     changed_days = set()
     for task in tasks:
         body, draft, verdict = task.body, state.draft(0), Verdict.ACCEPTED

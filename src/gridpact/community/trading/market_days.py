@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING, cast
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.database.ledger_bills import choose_open_name
-from gridpact.community.ledger_days import settled_day
+from gridpact.community.ledger_days import settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.settlement import plan_settlement
-from gridpact.community.readings.staleness import simulate
+from gridpact.community.readings.staleness import find_stale_days, simulate
+from gridpact.community.witness_rules import get_billed_day
 from gridpact.core.model import BillLine, Phase, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.allowances.keys import PLAN
@@ -44,22 +46,39 @@ def list_unbilled_days(office: Office) -> list[date]:
     return [day for day in days if settled_day(office, day) is None]
 
 
+def list_deferred_days(office: Office) -> list[date]:
+    """Return the shared days that have all readings, and were never settled due to the witness."""
+    if not office.witness:
+        return []
+    days = {day for day in unsettled_days(office) if office.is_shared(day)}
+    days.difference_update(office.open_days())
+    return sorted(
+        days - plan_settlement(office, read_people(office.folder), days, {}).waiting.keys()
+    )
+
+
 def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]:
     """Plan `BILL_DAY` for the final days that are new or have changed.
 
+    The plan includes the days that wait for the witness, which `Office.write` leaves out.
+
     Args:
-        pending: transactions that are written just before.
+        pending: transactions that are written just before. They settle their own shared days.
     """
-    if not (days := sorted([*office.open_days(), *list_unbilled_days(office)])):
-        return []
     # The database also knows a period whose close was interrupted before it reached the ledger.
     with read_database(office.folder) as db:
         closed, calendar = select_closed_periods(db), office.settings.calendar
+    tasks = []
+    # A settlement knows only the ledger's closed periods, so it waits for an interrupted close.
+    if office.witness and not pending and office.issued_periods().issuperset(closed):
+        tasks = _plan_shared_days(office)
+    if not (days := sorted([*office.open_days(), *list_unbilled_days(office)])):
+        return tasks
     state, rules = simulate(office, pending)[0], rules_of(office.genesis)
     # Billing one day can refund certificates or allowances on others, which are then due too.
     # So where such goods exist, the plan is tried out, and the days are checked again.
     has_goods = bool(office.entries.count("zone")) or PLAN in office.entries
-    tasks, rejected = [], set()
+    rejected = set()
     for day in days * 2 if has_goods else days:
         draft = state.draft(0)
         if day in rejected or not is_due(draft, office.market, day.isoformat()):
@@ -77,6 +96,18 @@ def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]
     return tasks
 
 
+def _plan_shared_days(office: Office) -> list[Task]:
+    """Plan the settlements that the witness has delayed beyond the change that caused them."""
+    people, days = read_people(office.folder), set(list_deferred_days(office))
+    if any(map(office.is_shared, office.open_days())):
+        days.update(filter(office.is_shared, find_stale_days(office, people)))
+    tasks = plan_settlement(office, people, days, {}).tasks if days else []
+    # An interrupted change of members must be completed first, which `close` asks for.
+    if tasks and (plan_enrolment(office, people) or not all(get_billed_day(t.body) for t in tasks)):
+        return []
+    return tasks
+
+
 def project_billing(
     office: Office, tasks: Sequence[Task]
 ) -> tuple[Office, dict[str, list[BillLine]]]:
@@ -84,10 +115,11 @@ def project_billing(
     lines: dict[str, list[BillLine]] = defaultdict(list)
     if not tasks:
         return office, lines
-    state, rules = simulate(office, ())[0], rules_of(office.genesis)
+    state, rules = office.entries.copy_for_simulation(), rules_of(office.genesis)
     for task in tasks:
         draft = state.draft(0)
-        apply_bill_day(DeferredContext(rules, draft, OFFICE, b""), cast("BillDay", task.body), None)
+        if effect := rules.kinds[task.kind].effect:  # It rejects a day that waits for the witness.
+            effect(DeferredContext(rules, draft, OFFICE, b""), task.body, None)
         for key, values in draft.records:
             lines[key] += cast("Sequence[BillLine]", values)
         draft.commit()

@@ -21,6 +21,7 @@ from gridpact.community.periods.issue_log import (
 )
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.quality import explain_wait_for_final_values
+from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.energy.tables.calendar import days_between
 
@@ -46,6 +47,8 @@ class State(StrEnum):
     """The period has ended, but readings are missing."""
     NOT_FINAL = "not_final"
     """The period has ended, but the market has not finished all its days."""
+    UNCONFIRMED = "unconfirmed"
+    """The period has ended, but readings up to its end wait for the witness or for a release."""
     PROVISIONAL = "provisional"
     """All readings are there, but the settings require final values."""
     NO_CONTRACT = "no_contract"
@@ -92,10 +95,12 @@ def find_state(snapshot: Snapshot, name: str, bills: Sequence[ClosedBill], today
         members = {item.id for item in snapshot.members}
         replaces = any(item.member in members for item, _ in list_unreplaced({name: bills}, name))
         return State.REPLACING if replaces else State.ISSUED
-    if office.settings.days_of(name)[1] >= today:
+    if (last_day := office.settings.days_of(name)[1]) >= today:
         return State.RUNNING
     if get_mode(office).is_before_start(name):
         return State.NO_CONTRACT
+    if any(item.day <= last_day.isoformat() for item in list_unconfirmed_days(office)):
+        return State.UNCONFIRMED
     if open_days := list_open_days(snapshot, name):
         return State.WAITING if all(map(office.is_shared, open_days)) else State.NOT_FINAL
     waits = explain_wait_for_final_values(office, snapshot.members, name)

@@ -7,6 +7,7 @@ from gridpact.community.actions.imports.importer import Import, differences_file
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import MARKET, Office, command_line
 from gridpact.community.readings.settlement import awaits_files
+from gridpact.community.trading.unconfirmed_days import note_new_readings
 from gridpact.core.text.translation import Message
 from gridpact.ledger.days.derived_readings import waits_for_files
 from gridpact.ledger.days.trading import day_prices_key
@@ -31,6 +32,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *note_further_corrections(office, plan.tasks),
         *list_findings("estimated_days", Level.NOTE, plan.estimates),
         *list_findings("waiting_days", Level.NOTE, plan.waits),
+        *note_new_readings(office, plan.days),
     ]
 
 

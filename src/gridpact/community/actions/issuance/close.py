@@ -20,6 +20,7 @@ from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.findings import build_stop
 from gridpact.community.governance.fee_checks import plan_fee_declaration, require_recorded_fees
+from gridpact.community.governance.vat_checks import plan_vat_declaration, require_agreed_vat
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.ledger_days import settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
@@ -46,6 +47,7 @@ from gridpact.community.trading.market_days import (
     explain_open_days,
     project_billing,
 )
+from gridpact.community.trading.unconfirmed_days import list_blocking_days, require_confirmed
 from gridpact.community.views.periods import days_to_settle
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
@@ -101,10 +103,12 @@ def close(
         # A back-dated document must not shorten the time for corrections.
         recorded = msgspec.structs.replace(planned.get(period), closed_on=today)
         facts = planned.changed | {period: recorded}
-        office.write(plan_fee_declaration(office), key)
+        office.write([*plan_fee_declaration(office), *plan_vat_declaration(office)], key)
     paths = issue_bills(office, period, bills, key, progress, facts)
     # A day with outdated results must not become final. Drafting new bills has ruled that out.
-    if bills or not find_stale_days(office, read_people(office.folder)):
+    if bills or not (
+        find_stale_days(office, read_people(office.folder)) or list_blocking_days(office, period)
+    ):
         end_days(office, key, issue_date or today)
     return paths
 
@@ -163,9 +167,12 @@ def preview_closed_bills(
             require_known_cancellations(office, bills)
         require_explained_totals(index, rows, period, bills)
     if bills or not is_closed:  # stale days must not keep missing files from being written
+        if is_closed:
+            require_confirmed(office, period, list_blocking_days(office, period))
         require_current(office, period)
     if any(bill.documents for bill in bills):
         require_recorded_fees(office)
+        require_agreed_vat(office, period)
         _require_chronological(office, issue_date, today)
         require_open_year(office.folder, issue_date)
         complete_drafts(office, bills)
@@ -217,6 +224,7 @@ def _require_settled(office: Office, period: str, today: date) -> None:
             command=command_line("members", office.folder, "TABLE"),
         ).in_browser(Message("The community has no members yet. Add them under Members."))
         raise build_stop("no_members", [Problem("", message)])
+    require_confirmed(office, period, list_blocking_days(office, period))
     if open_days := days_to_settle(office, people, period):
         if traded_days := [day for day in open_days if not office.is_shared(day)]:
             reasons = explain_open_days(office, traded_days)

@@ -11,6 +11,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import save_period_facts
 from gridpact.community.findings import Finding, Level
 from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.periods.differences import adopt_settings, compare_prices, split_differences
@@ -77,6 +78,7 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
     )
     if not is_closed or any(name == period for _, name in facts.unreplaced):
         yield from check_fees(office, period)
+        yield from check_vat(office, period)
     for item in adopted:
         text = Message(
             "{subject}: {billed} on the cancelled document, and {present} now. The replacement "

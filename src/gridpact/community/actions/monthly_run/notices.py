@@ -96,6 +96,10 @@ def describe_held(snapshot: Snapshot, states: Mapping[str, State], today: date) 
             text = Message(
                 "Some readings are still provisional. Import the grid operator's final values."
             )
+        elif state is State.UNCONFIRMED:
+            text = Message(
+                "The witness has not confirmed all readings. The page says who must act."
+            )
         elif state is State.NOT_FINAL:
             text = Message("The market has not finished all days. Check that it is running.")
         else:

@@ -13,6 +13,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.readings.quality import describe_preliminary
 from gridpact.community.trading.market_days import explain_open_days
+from gridpact.community.trading.unconfirmed_days import describe_unconfirmed, list_unconfirmed_days
 from gridpact.community.views.periods import State, list_open_days
 from gridpact.core.text.translation import Message
 
@@ -76,6 +77,10 @@ def _list_obstacles(snapshot: Snapshot, period: Period) -> list[Message]:
     office = snapshot.office
     if period.state is State.PROVISIONAL:
         return describe_preliminary(office, snapshot.members, period.name)
+    if period.state is State.UNCONFIRMED:
+        last_day = period.last_day.isoformat()
+        waiting = [item for item in list_unconfirmed_days(office) if item.day <= last_day]
+        return describe_unconfirmed(office, waiting)
     if period.state is State.NOT_FINAL:
         days = [day for day in list_open_days(snapshot, period.name) if not office.is_shared(day)]
         return list(explain_open_days(office, days))

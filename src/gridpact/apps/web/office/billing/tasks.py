@@ -83,6 +83,9 @@ def _find_step(period: Period, stops: Sequence[Finding] | None) -> Task | None:
         case State.PROVISIONAL:
             title = Message("{period} waits for final readings", period=name)
             detail = Message("Some readings are provisional, or only the market's estimates.")
+        case State.UNCONFIRMED:
+            title = Message("{period} waits for the witness", period=name)
+            detail = Message("Some readings are neither confirmed nor released.")
         case State.NOT_FINAL:
             title = Message("{period} waits for the market", period=name)
             detail = Message("Some days are not final yet.")

@@ -23,6 +23,11 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.readings.settlement import awaits_files
+from gridpact.community.trading.unconfirmed_days import (
+    check_billed_days,
+    describe_unconfirmed,
+    list_unconfirmed_days,
+)
 from gridpact.community.views.completeness import Meter, find_first_day
 from gridpact.core.text.translation import DayRange
 
@@ -98,6 +103,9 @@ def render_readings(request: WebRequest, form: Form) -> Response[str]:
         units=FORMAT_OPTIONS["unit"][1],
         differences=[path.name for path in _list_differences(office.folder)],
         overdue=_list_overdue(snapshot),
+        witness=office.witness,
+        unconfirmed=describe_unconfirmed(office, list_unconfirmed_days(office)),
+        contradicted=[finding.message for finding in check_billed_days(office)],
     )
 
 

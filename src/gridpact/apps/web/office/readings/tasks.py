@@ -11,6 +11,11 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.inbox import list_held
 from gridpact.community.readings.settlement import awaits_files
 from gridpact.community.readings.silent_plants import check_plants
+from gridpact.community.trading.unconfirmed_days import (
+    check_billed_days,
+    describe_unconfirmed,
+    list_unconfirmed_days,
+)
 from gridpact.community.views.completeness import assess_days, find_first_day
 from gridpact.community.views.eda import check_points
 from gridpact.core.text.translation import Message
@@ -18,6 +23,7 @@ from gridpact.core.text.translation import Message
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from gridpact.community.office import Office
     from gridpact.community.views.snapshot import Snapshot
 
 PATH = "/office/readings"
@@ -28,6 +34,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """List missing readings, and files that wait in the inbox."""
     tasks = list(_list_gaps(snapshot, now.date())) if snapshot.members else []
     office = snapshot.office
+    tasks += _list_witness_tasks(office)
     for detail in get_mode(office).describe_unbilled_energy(snapshot.members, office.open_days()):
         title = Message("Energy without a contract")
         tasks.append(Task(title, detail, Message("Check contracts"), "/office/contracts", "meter"))
@@ -61,6 +68,22 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         title, action = Message("Answers of the grid operator"), Message("Check members")
         tasks.append(Task(title, findings[0].message, action, "/office/members", "people"))
     return tasks
+
+
+def _list_witness_tasks(office: Office) -> Iterator[Task]:
+    action, path = Message("Show details"), f"{PATH}#witness"
+    if days := list_unconfirmed_days(office):
+        title = Message(
+            "{count} day waits for the witness",
+            "{count} days wait for the witness",
+            count=len(days),
+        )
+        is_disputed = any(member.is_disputed for item in days for member in item.members)
+        detail = describe_unconfirmed(office, days)[0]
+        yield Task(title, detail, action, path, "meter", "bad" if is_disputed else "wait")
+    if findings := check_billed_days(office):
+        title = Message("The witness contradicts billed readings")
+        yield Task(title, findings[0].message, action, path, "meter", "bad")
 
 
 def _list_gaps(snapshot: Snapshot, today: date) -> Iterator[Task]:

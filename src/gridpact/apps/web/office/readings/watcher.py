@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from contextlib import asynccontextmanager, suppress
+from datetime import date
 from typing import TYPE_CHECKING
 
 from litestar.concurrency import sync_to_thread
@@ -15,10 +16,13 @@ from gridpact.community.actions.mailbox import FetchMail
 from gridpact.community.actions.readings import ProcessInbox
 from gridpact.community.actions.types import Session
 from gridpact.community.demo_guard import is_demo
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.mailbox.state import read_state
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.formats import list_format_files
 from gridpact.community.readings.inbox import is_complete, list_held, scan_inbox
+from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days
+from gridpact.community.witness_rules import find_keyless_witness
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 
@@ -28,6 +32,7 @@ if TYPE_CHECKING:
     from litestar import Litestar
 
     from gridpact.apps.web.data.community import Community
+    from gridpact.community.office import Office
 
 POLL_S = 20
 FETCH_S = 300
@@ -35,6 +40,15 @@ LOGIN_RETRY_S = 3600
 """The pause after a rejected password, because providers lock an account after many attempts."""
 
 _log = get_logger(__name__)
+
+
+def _has_ledger_work(office: Office) -> bool:
+    """Return whether a day can be billed, or the witness lacks its key."""
+    days = set(get_mode(office).list_unbilled_days())
+    if office.witness:  # A correction is billed later than it is imported.
+        days |= unsettled_days(office).intersection(office.open_days())
+        days -= {date.fromisoformat(item.day) for item in list_unconfirmed_days(office)}
+    return bool(days or find_keyless_witness(office.view))
 
 
 class InboxWatcher:
@@ -84,14 +98,16 @@ class InboxWatcher:
             perform(FetchMail(), session, Request("inbox", "server"))
 
     async def bill_final_days(self) -> None:
-        """Bill a market's newly final days, so that members see them without an import."""
+        """Bill newly final or confirmed days, so that members see them without an import."""
         office = (await sync_to_thread(self._source.read)).office
-        is_due = await sync_to_thread(get_mode(office).list_unbilled_days)
+        is_due = await sync_to_thread(_has_ledger_work, office)
         if is_due and self._jobs.running is None:
             await sync_to_thread(self._bill_days)
 
     def _bill_days(self) -> None:
         with self._jobs.open_locked() as office:
+            # A validator's node may run without the office's key.
+            office.share_witness_key(self._jobs.require_key())
             office.write(get_mode(office).plan_day_billing(), self._jobs.require_key())
 
     async def poll(self, now_s: float) -> None:
