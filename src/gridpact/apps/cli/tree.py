@@ -408,7 +408,7 @@ _VALIDATOR = Group(
             ),
             "approval": Command(
                 "validators.approvals:approval",
-                "List and approve the office's manual bookings.",
+                "Approve the office's bookings, readings and notices.",
                 former="approval",
             ),
         },

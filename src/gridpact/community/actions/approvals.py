@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.community.actions.oversight import names_days, names_notices
 from gridpact.community.governance.seats import find_seat
 from gridpact.community.office import send_with_shared_keys
 from gridpact.community.payments.approval_summaries import RequestSummary, summarize_requests
@@ -31,6 +32,11 @@ def answer_request(
     Raises:
         InputError: there is no such request, or the key may not give this answer.
     """
+    if not approves and (names_days(request_id) or names_notices(request_id)):
+        text = Message(
+            "Readings and notices cannot be rejected. They wait until they are approved."
+        )
+        raise InputError([Problem(request_id, text)])
     wait_until_current(folder / LEDGER)  # The office may have sent the request a moment ago.
     with read_ledger(folder / LEDGER) as view:
         summaries = {summary.id: summary for summary in summarize_requests(view)}

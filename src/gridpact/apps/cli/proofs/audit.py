@@ -28,6 +28,7 @@ from gridpact.ledger.kernel.state import owner_of
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from gridpact.community.governance.notice_summaries import NoticeSummary
     from gridpact.ledger.kernel.proofs import ProofFile
     from gridpact.node import LedgerStore
     from gridpact.node.signer.keyfile import SigningKey
@@ -81,7 +82,8 @@ def audit(
 
     The audit checks signatures, nonces, payload hashes, block links, state roots and receipts, and
     that money, escrow and energy balance at each phase change. The exit code is 1 if anything
-    differs. With several validators it also names unusual bookings, which are no violations.
+    differs. With several validators it also names unusual bookings and open notices, which are no
+    violations.
 
     Example: `gridpact ledger audit out/demo/ledger --scenario rural-day`
     """
@@ -112,9 +114,10 @@ def audit(
             carbon_audit = _retrace_carbon(folder, scenario)
     if carbon_audit is not None:
         report.violations += carbon_audit.violations
-    unusual, currency = _find_unusual_bookings(folder) if report.ok else ([], "")
+    unusual, notices, currency = _find_reviews(folder) if report.ok else ([], [], "")
     if as_json:
         encoded: dict[str, object] = {"unusual_bookings": [asdict(item) for item in unusual]}
+        encoded["open_notices"] = [notice.to_json() for notice in notices]
         if anchors:
             encoded["anchor_notes"] = anchor_notes
         print_json(_encode_report(report, carbon_audit, anchored_height) | encoded)
@@ -125,8 +128,7 @@ def audit(
         if count > VIOLATIONS_SHOWN:
             typer.echo(f"and {count - VIOLATIONS_SHOWN} more; --json has all", err=True)
         verdict = f"found {count} violation{'s' * (count > 1)}" if count else "ok"
-        if unusual:
-            verdict += f", but {len(unusual)} unusual booking{'s' * (len(unusual) > 1)}"
+        verdict += _count_reviews(len(unusual), len(notices))
         blocks = report.height - report.first_height + 1
         how = _describe_coverage(report)
         typer.echo(f"audit {verdict}: {blocks} blocks, {report.transactions} transactions {how}")
@@ -150,16 +152,29 @@ def audit(
             typer.echo(_describe_retracing(carbon_audit))
         for booking in unusual:
             typer.echo(f"unusual      {booking.describe(currency)}")
+        for notice in notices:
+            typer.echo(f"open         {notice.id}: {notice.text}")
     if not report.ok:
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _find_unusual_bookings(folder: Path) -> tuple[list[UnusualBooking], str]:
-    """Return a ledger's unusual bookings, and its currency."""
+def _find_reviews(folder: Path) -> tuple[list[UnusualBooking], list[NoticeSummary], str]:
+    """Return a ledger's unusual bookings, its open notices and its currency."""
+    from gridpact.community.governance.notice_summaries import summarize_notices
     from gridpact.node.verification.unusual_bookings import BookingSearch
+    from gridpact.operations.view import read_ledger
 
-    with open_ledger(folder) as store, store.one_moment():
-        return BookingSearch(store.genesis).update(store), store.genesis.currency
+    with read_ledger(folder) as view:
+        bookings = BookingSearch(view.genesis).update(view.store)
+        return bookings, summarize_notices(view), view.genesis.currency
+
+
+def _count_reviews(bookings: int, notices: int) -> str:
+    from gridpact.core.text.amounts import counted
+
+    counts = {"unusual booking": bookings, "open notice": notices}
+    parts = [counted(count, noun) for noun, count in counts.items() if count]
+    return f", but {' and '.join(parts)}" if parts else ""
 
 
 def _encode_report(

@@ -1,4 +1,4 @@
-"""`approval`: list the office's manual bookings, and approve or reject those above the limit."""
+"""`approval`: list and decide the office's large bookings, unconfirmed readings and notices."""
 
 from __future__ import annotations
 
@@ -16,22 +16,37 @@ if TYPE_CHECKING:
     from gridpact.community.payments.approval_summaries import BookingSummary, RequestSummary
 
 approval = typer.Typer(
-    name="approval", help="List the office's manual bookings, and approve those above the limit."
+    name="approval",
+    help="List and approve the office's large bookings, unconfirmed readings and notices.",
 )
 RequestId = Annotated[str, typer.Argument(help="The request as `list` names it, such as m2-1.")]
+Subject = Annotated[
+    str,
+    typer.Argument(
+        help="A request such as m2-1, a day such as 2026-11-03, a month such as 2026-11, a notice "
+        "such as notice-3, or `notices` for all."
+    ),
+]
 
 
 @approval.command("list")
 def list_(folder: Folder, as_json: Json = False) -> None:
-    """Show the requests for approval, and the manual bookings of the last 100 days.
+    """Show the readings, notices and requests that wait, and 100 days of manual bookings.
 
     Example: `gridpact validator approval list stadtwerk`
     """
+    from gridpact.apps.cli.validators.oversight import print_notices, print_pending
+    from gridpact.community.governance.notice_summaries import summarize_notices
+    from gridpact.community.governance.pending_readings import encode_days
+    from gridpact.community.office import MARKET
     from gridpact.community.payments.approval_summaries import (
         summarize_bookings,
         summarize_requests,
     )
     from gridpact.core.text.amounts import money_with_code
+    from gridpact.ledger.oversight.confirmations import list_releasers
+    from gridpact.ledger.oversight.pending import list_pending_days
+    from gridpact.ledger.rules.witness import get_witness
     from gridpact.node.candidacy import require_started
     from gridpact.node.client.submission import wait_until_current
     from gridpact.node.membership.layout import LEDGER
@@ -41,10 +56,24 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     wait_until_current(folder / LEDGER)
     with read_ledger(folder / LEDGER) as view:
         requests, bookings = summarize_requests(view), summarize_bookings(view)
+        days, notices = list_pending_days(view, MARKET), summarize_notices(view)
+        witness = get_witness(view)
+        releasers = list_releasers(view.genesis, view) if witness else []
     if as_json:
-        encoded = [*map(_encode_request, requests)], [*map(_encode_booking, bookings)]
-        print_json({"requests": encoded[0], "bookings": encoded[1]})
+        print_json(
+            {
+                "requests": [*map(_encode_request, requests)],
+                "bookings": [*map(_encode_booking, bookings)],
+                "witness": witness or None,
+                "releasers": releasers,
+                "days": encode_days(days),
+                "notices": [notice.to_json() for notice in notices],
+            }
+        )
         return
+    if witness:
+        print_pending(days, releasers)
+    print_notices(notices)
     for request in requests:
         _print_request(request)
     if not requests:
@@ -64,12 +93,22 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 
 
 @approval.command()
-def approve(folder: Folder, request: RequestId, key: Key = None, as_json: Json = False) -> None:
-    """Allow the office one booking of this amount. Ask the office for its evidence first.
+def approve(folder: Folder, request: Subject, key: Key = None, as_json: Json = False) -> None:
+    """Allow one booking, release readings or acknowledge notices. Ask for the evidence first.
+
+    For readings and notices, it shows what it accepts, and asks if it runs in a terminal.
 
     Example: `gridpact validator approval approve stadtwerk m2-1`
     """
-    _answer(folder, request, key, approves=True, as_json=as_json)
+    from gridpact.apps.cli.validators.oversight import acknowledge, release
+    from gridpact.community.actions.oversight import names_days, names_notices
+
+    if names_days(request):
+        release(folder, open_duty_key(folder, key), request, as_json=as_json)
+    elif names_notices(request):
+        acknowledge(folder, open_duty_key(folder, key), request, as_json=as_json)
+    else:
+        _answer(folder, request, key, approves=True, as_json=as_json)
 
 
 @approval.command()

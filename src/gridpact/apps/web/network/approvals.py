@@ -1,4 +1,4 @@
-"""The office's manual bookings in the web app, and this validator's answers to its requests."""
+"""The office's bookings, readings and notices in the web app, and this validator's answers."""
 
 from __future__ import annotations
 
@@ -13,23 +13,30 @@ from gridpact.apps.web.network.audit import AUDITORS
 from gridpact.apps.web.network.proposals import find_voter, open_duty_key, report_error
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.community.actions import oversight
 from gridpact.community.actions.approvals import answer_request
+from gridpact.community.governance.notice_summaries import summarize_notices
+from gridpact.community.governance.pending_readings import group_by_month
+from gridpact.community.office import MARKET
 from gridpact.community.payments.approval_summaries import summarize_bookings, summarize_requests
-from gridpact.core.errors import InputError, StoreError
+from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
+from gridpact.ledger.limits.approvals import list_approvers
+from gridpact.ledger.oversight.confirmations import list_releasers
+from gridpact.ledger.oversight.pending import list_pending_days
 
 PATH = "/network/approvals"
 
 
 @get(PATH, guards=[only(*AUDITORS)], sync_to_thread=True)
 def show_approvals(request: WebRequest) -> Response[Any]:
-    """Show the requests and the recent manual bookings. Their amounts are not public."""
+    """Show all that waits for a partner, and the recent manual bookings. None of it is public."""
     return _render(request, Form())
 
 
 @post(f"{PATH}/{{name:str}}", guards=[only(Role.OPERATOR)], sync_to_thread=True)
 def answer(request: WebRequest, name: FromPath[str]) -> Response[Any]:
-    """Approve, reject or withdraw a request in the name of this validator."""
+    """Answer a request, release readings or acknowledge notices in this validator's name."""
     form = get_form(request)
     approves = form.read_choice("answer", ("approve", "reject")) == "approve"
     if not form.is_valid:
@@ -37,6 +44,10 @@ def answer(request: WebRequest, name: FromPath[str]) -> Response[Any]:
         return _render(request, form)
     folder = get_context(request).folder.path
     try:
+        if approves and oversight.names_days(name):
+            return redirect(request, PATH, _release(request, form, name))
+        if approves and oversight.names_notices(name):
+            return redirect(request, PATH, _acknowledge(request, form, name))
         summary = answer_request(folder, open_duty_key(request), name, approves=approves)
     except (InputError, StoreError) as error:
         report_error(form, error)
@@ -46,15 +57,39 @@ def answer(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     return redirect(request, PATH, Message("Your answer is recorded."))
 
 
+def _release(request: WebRequest, form: Form, name: str) -> Message:
+    folder, key = get_context(request).folder.path, open_duty_key(request)
+    span = oversight.plan_release(folder, key, name, form.values.get("last", ""))
+    if span.fingerprint != form.values.get("shown"):
+        text = Message("These readings have changed, so nothing was released. Look at them again.")
+        raise InputError([Problem("", text)])
+    oversight.release_readings(folder, key, span)
+    return Message("Your release is recorded.")
+
+
+def _acknowledge(request: WebRequest, form: Form, name: str) -> Message:
+    folder, key = get_context(request).folder.path, open_duty_key(request)
+    # A notice that has arrived since the page was shown stays open.
+    names = form.values.get("shown", "").split() if name == oversight.ALL_NOTICES else [name]
+    oversight.acknowledge_notices(folder, key, oversight.plan_acknowledgement(folder, key, names))
+    return Message("Your answer is recorded.")
+
+
 def _render(request: WebRequest, form: Form) -> Response[Any]:
     with get_context(request).folder.read_ledger() as view:
         requests, bookings = summarize_requests(view), summarize_bookings(view)
-        voter = find_voter(request, view)
+        months, notices = group_by_month(list_pending_days(view, MARKET)), summarize_notices(view)
+        voter, partners = find_voter(request, view), list_approvers(view.genesis, view)
+        releasers = list_releasers(view.genesis, view)
     return render(
         request,
         "network/approvals.html",
         form=form,
         requests=requests,
         bookings=bookings,
+        months=months.values(),
+        notices=notices,
         voter=voter,
+        partners=partners,
+        releasers=releasers,
     )

@@ -9,9 +9,11 @@ from gridpact.core.model import Phase
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel.key_parts import parse_last_part
+from gridpact.ledger.oversight.confirmations import may_confirm
 from gridpact.ledger.rules.archived_days import is_day_archived
 from gridpact.ledger.rules.terms import ReadingSource, get_terms_on, is_date
 from gridpact.ledger.rules.timetable import list_plans
+from gridpact.ledger.rules.witness import get_witness
 from gridpact.operations.view import StoreView
 
 SHOWN_DAYS = 7
@@ -30,6 +32,9 @@ class ReadingDays(NamedTuple):
     """Whether the meters send their readings, as opposed to the office importing them."""
     has_timetable: bool
     """Whether days become final by a market's timetable."""
+    witness: str
+    """The validator that is named to confirm the readings; empty if the office acts alone."""
+    may_confirm: bool
 
 
 def read_reading_days(view: StoreView, today: date) -> ReadingDays:
@@ -56,4 +61,6 @@ def read_reading_days(view: StoreView, today: date) -> ReadingDays:
     terms = get_terms_on(view, market.market, str(last))
     has_timetable = terms is not None and terms.timetable is not None
     is_from_meters = terms is not None and has_timetable and terms.readings is ReadingSource.DEVICES
-    return ReadingDays(days, latest, is_from_meters, has_timetable)
+    witness = get_witness(view)
+    is_able = bool(witness) and may_confirm(view.genesis, view)
+    return ReadingDays(days, latest, is_from_meters, has_timetable, witness, is_able)

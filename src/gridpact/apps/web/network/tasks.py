@@ -12,6 +12,8 @@ from gridpact.community.governance.seats import find_own_seat, list_awaiting_vot
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.approval_summaries import RequestSummary, read_requests
 from gridpact.core.text.translation import Message
+from gridpact.node.health.office_conditions import check_notices, check_readings
+from gridpact.node.health.stored_state import StoredState
 
 _AUDIT_FAILED = Task(
     Message("The last audit failed"),
@@ -29,7 +31,7 @@ _TONES: dict[str, Literal["ok", "wait", "bad"]] = {
 
 
 def list_tasks(folder: MarketFolder) -> list[Task]:
-    """List a failed audit, proposals that await this validator's vote, and bookings that wait."""
+    """List a failed audit, proposals that await this validator's vote, and other decisions."""
     audit = folder.audits.last
     tasks = [_AUDIT_FAILED] if audit and audit.violations else []
     for item in list_awaiting_vote(folder.path) if folder.node is not None else ():
@@ -39,7 +41,21 @@ def list_tasks(folder: MarketFolder) -> list[Task]:
         )
         path = f"{PATH}#proposal-{item.number}"
         tasks.append(Task(title, detail, Message("Review"), path, "network", "ok"))
-    return [*tasks, *_list_request_tasks(folder)]
+    return [*tasks, *_list_oversight_tasks(folder), *_list_request_tasks(folder)]
+
+
+def _list_oversight_tasks(folder: MarketFolder) -> list[Task]:
+    """List the disputed readings and the open notices for a partner."""
+    if folder.community is not None or not folder.has_validators:
+        return []
+    with folder.read_ledger() as view:
+        state = StoredState(view.store)
+        conditions = [*check_readings(state), *check_notices(state)]
+    advice = Message("Ask the office for its evidence before you approve.")
+    return [
+        Task(condition.message, advice, Message("Review"), approvals.PATH, "network", "wait")
+        for condition in conditions
+    ]
 
 
 def _list_request_tasks(folder: MarketFolder) -> list[Task]:

@@ -31,6 +31,8 @@ class Subject(IntEnum):
     INVOICES = auto()
     FINAL_DAY = auto()
     ELECTION = auto()
+    RELEASE = auto()
+    CONFIRMATION = auto()
     CLEARING = auto()
     BALLOTS = auto()
     BACKING = auto()
@@ -54,6 +56,8 @@ _SUBJECTS = {
     for subject, names in {
         Subject.INVOICES: "ISSUE_DOCUMENTS",
         Subject.ELECTION: "CONFIRM_ELECTION",
+        Subject.RELEASE: "RELEASE_READINGS",
+        Subject.CONFIRMATION: "CONFIRM_READINGS",
         Subject.BALLOTS: "BALLOT",
         Subject.BACKING: "BACK_VALIDATOR",
         Subject.DAY_BILLS: "BILL_DAY",
@@ -181,6 +185,9 @@ def describe_topic(topic: Topic, context: RequestContext) -> Message:
     plain = {
         Subject.FINAL_DAY: Message("{time} is final", time=time),
         Subject.ELECTION: Message("Election result confirmed"),
+        Subject.RELEASE: Message("Readings of {day} released by a partner", day=time),
+        # Only the payload tells whether the witness has found differences, and that is not public.
+        Subject.CONFIRMATION: Message("Readings of {day} checked by the witness", day=time),
         Subject.CLEARING: Message("{time} cleared", time=time),
         Subject.BALLOTS: Message("Ballots cast"),
         Subject.BACKING: Message("Choice of a validator to back"),
