@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -65,7 +66,7 @@ def print_bytes(name: str, server: WebDavServer) -> Iterator[None]:
 
 @contextmanager
 def print_copies() -> Iterator[None]:
-    """Print the times of each copy that this thread waits for."""
+    """Print the times of each copy. They overlap while this thread waits for a background copy."""
     lock = CopyStore.lock
 
     @contextmanager
@@ -122,6 +123,7 @@ def measure_copy(built: Path, last_day: date, readings: bytes) -> None:
     with TemporaryDirectory() as temporary, serve_mail() as mail, run_webdav_server() as server:
         folder, day_file = shutil.copytree(built, Path(temporary, "c")), Path(temporary, "day.csv")
         day_file.write_bytes(readings)
+        mail.answers_left = sys.maxsize  # Otherwise it hangs up once, after 1,000 messages.
         prepare(folder, day_file, today, mail.server_address[1])
         code, target = new_code(folder / KEY, None), server.make_target()
         twin = shutil.copytree(folder, Path(temporary, "twin"))
