@@ -38,6 +38,7 @@ from gridpact.ledger.certificates.transactions import (
 from gridpact.ledger.days.trading import PRO_RATA_SINCE, has_estimated_output
 from gridpact.ledger.days.types import CommunityDay, day_key
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
@@ -78,7 +79,9 @@ def issue_certificates(context: Context) -> Iterator[Request]:
             terms = cast("TermsHistory", view.value(terms_key(market.market))).on(day)
             due_s = final.starts_s[-1] + market.slot_length_s
             due_s += terms.timetable.readings_s if terms.timetable else 0
-            for request in plan_issuance(view, market, zone, day, measured):
+            for request in plan_issuance(
+                view, market, zone, day, measured, read_rules_version(view)
+            ):
                 yield request._replace(due_s=due_s)
 
 
@@ -110,10 +113,16 @@ def find_last_final_day(schedule: Schedule) -> str:
 
 
 def plan_issuance(
-    state: StateReader, market: Market, zone: str, day: str, devices: Devices
+    state: StateReader,
+    market: Market,
+    zone: str,
+    day: str,
+    devices: Devices,
+    version: int = SIMULATION_RULES,
 ) -> list[Request]:
     """Return the issuance for the devices' uncertified output of a day, if there is any."""
-    outputs = [out for out in list_uncertified(state, market, day, devices) if any(out.free_wh)]
+    outputs = list_uncertified(state, market, day, devices, version)
+    outputs = [output for output in outputs if any(output.free_wh)]
     if not outputs:
         return []
     energy_wh = sum(sum(output.free_wh) for output in outputs)

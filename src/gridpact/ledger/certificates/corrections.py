@@ -23,6 +23,7 @@ from gridpact.core.model.certificates import (
 )
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.certificates.devices import LOAD, devices_of
+from gridpact.ledger.certificates.export_limits import deduct_excess, has_export_limits
 from gridpact.ledger.certificates.issuance import put_register
 from gridpact.ledger.certificates.keys import final_slots_key, measured_key, use_key
 from gridpact.ledger.certificates.measurements import active_wh, openings, register_of, used_wh
@@ -52,7 +53,7 @@ from gridpact.ledger.certificates.zones import (
 )
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules, rules_version
 from gridpact.ledger.rules.keys import CLOCK, slot_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.readings import may_correct
@@ -159,7 +160,27 @@ def _correct(
             after = _withdraw_excess(rules, draft, body.owner, name, location.day, after)
             _count_official(draft, location.market, location.day, device, before, after)
     put_register(draft, body.owner, location.day, after)
+    _withdraw_above_limit(rules, draft, rules.markets[body.market], body.owner, location.day)
     _restate_usage(rules.markets[body.market], draft, body, location, devices)
+
+
+def _withdraw_above_limit(rules: Rules, draft: Draft, market: Market, owner: str, day: str) -> None:
+    """Withdraw certificates above the export limit, also those of the member's other registers."""
+    version = rules_version(rules, draft)
+    if not has_export_limits(draft, version, market.market):
+        return
+    measured = draft.require(measured_key(owner, day), MeasuredDay)
+    registers = {entry.register: entry for entry in measured.registers}
+    given_wh = {name: entry.given_wh for name, entry in registers.items()}
+    allowed_wh = deduct_excess(draft, version, market, owner, measured.starts_s, given_wh)
+    for name, device in devices_of(draft, owner).items():
+        register = registers.get(register_of(name, device))
+        if register is not None and device.terms.technology != LOAD:
+            unit_wh = require_zone(rules, draft, device.terms.zone).scheme.certificate_wh
+            due_wh = allowed_wh[register.register]
+            changed = withdraw(rules, draft, owner, name, day, register, due_wh, unit_wh)
+            put_register(draft, owner, day, changed)
+            cut_to_holding(rules, draft, owner, device.terms.zone, day)
 
 
 def _update_generation_total(

@@ -26,18 +26,25 @@ from gridpact.core.model.certificates import (
 from gridpact.core.units import ceil_divide, floor_divide
 from gridpact.ledger.certificates.bundles import add_by_slot, bundle_of, split
 from gridpact.ledger.certificates.devices import LOAD, STORAGE, devices_by_owner, output_max_wh
+from gridpact.ledger.certificates.export_limits import deduct_excess, has_export_limits
 from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
 from gridpact.ledger.certificates.keys import device_key, final_slots_key, measured_key
-from gridpact.ledger.certificates.measurements import active_wh, openings, register_of
+from gridpact.ledger.certificates.measurements import (
+    NOTHING_MEASURED,
+    active_wh,
+    openings,
+    register_of,
+)
 from gridpact.ledger.certificates.sales import CertificateRecipients
 from gridpact.ledger.certificates.storage import certifiable_output, is_closed
 from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import certified_market, may_issue, require_zone, zone_of
+from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules, rules_version
 from gridpact.ledger.rules.terms import StateReader
 
 _AMOUNT_REJECTIONS = (Verdict.ALREADY_CERTIFIED, Verdict.BEYOND_METERED, Verdict.BEYOND_CAPACITY)
@@ -98,7 +105,8 @@ def apply_issue_certificates(
     """Issue the certificates to the devices' owners or their buyers.
 
     Rejections: UNKNOWN_ZONE, ISSUER_FOREIGN, UNKNOWN_DEVICE, DAY_NOT_FINAL, OFFICIAL_CERTIFICATE,
-    ALREADY_CERTIFIED, BEYOND_METERED, BEYOND_CAPACITY.
+    ALREADY_CERTIFIED, BEYOND_METERED, BEYOND_CAPACITY; from rules 8, DAY_ENDED in a market with
+    grid limits.
     """
     draft = claimed.draft
     due = _pending_outputs(claimed.rules, draft, claimed.sender, body, payload)
@@ -151,8 +159,12 @@ def _pending_outputs(
         return Verdict.UNKNOWN_DEVICE
     if draft.entry(final_slots_key(body.day)) is None:
         return Verdict.DAY_NOT_FINAL
+    version = rules_version(rules, draft)
+    # An ended day no longer has its limits, so the energy above them would look uncertified.
+    if has_export_limits(draft, version, market) and has_day_ended(draft, market, body.day):
+        return Verdict.DAY_ENDED
     chosen = {name: devices[name] for name in requested or devices}
-    due = list_uncertified(draft, rules.markets[market], body.day, chosen)
+    due = list_uncertified(draft, rules.markets[market], body.day, chosen, version)
     for output in due if requested else ():
         if not any(output.free_wh) and any(output.register.elsewhere_wh):
             return Verdict.OFFICIAL_CERTIFICATE
@@ -168,59 +180,64 @@ def _pending_outputs(
 
 
 def list_uncertified(
-    state: StateReader, market: Market, day: str, devices: Mapping[str, tuple[str, Device]]
+    state: StateReader,
+    market: Market,
+    day: str,
+    devices: Mapping[str, tuple[str, Device]],
+    version: int,
 ) -> list[PendingOutput]:
     """Return the uncertified output of a day's final slots for each device that has readings.
 
     Args:
         devices: the owner and record of each device, by device id.
+        version: the version of the rules in force.
     """
     final = state.get(final_slots_key(day), FinalSlots) or FinalSlots([])
     opened = openings(state, market.market, final.starts_s)
     lengths_s = [end_of_slot_s(state, market, start_s) - start_s for start_s in final.starts_s]
-    outputs = (
-        _device_output(state, day, name, *devices[name], final, opened, lengths_s)
-        for name in sorted(devices)
-    )
-    return [output for output in outputs if output is not None]
+    outputs = []
+    for name, (owner, device) in sorted(devices.items()):
+        measured = state.get(measured_key(owner, day), MeasuredDay) or NOTHING_MEASURED
+        given_wh = {item.register: item.given_wh for item in measured.registers}
+        allowed_wh = deduct_excess(state, version, market, owner, final.starts_s, given_wh)
+        for readings in measured.registers:
+            if readings.register == register_of(name, device):
+                output_wh = active_wh(device, allowed_wh[readings.register], opened)
+                outputs.append(
+                    _device_output(day, name, owner, device, readings, output_wh, final, lengths_s)
+                )
+    return outputs
 
 
 def _device_output(
-    draft: StateReader,
     day: str,
     name: str,
     owner: str,
     device: Device,
+    readings: Registers,
+    output_wh: Sequence[int],
     final: FinalSlots,
-    opened: Sequence[int],
     lengths_s: Sequence[int],
-) -> PendingOutput | None:
-    """Return a device's uncertified output of a day, or None if it has no readings."""
+) -> PendingOutput:
+    """Return the part of a device's output of a day that can still be certified."""
     max_wh = {length_s: output_max_wh(device.terms, length_s) for length_s in set(lengths_s)}
     capacity_wh = [max_wh[length_s] for length_s in lengths_s]
-    measured, register = draft.get(measured_key(owner, day), MeasuredDay), register_of(name, device)
-    for readings in measured.registers if measured is not None else ():
-        if readings.register == register:
-            given_wh = active_wh(device, readings.given_wh, opened)
-            free_wh = [
-                max(0, min(energy_wh, limit_wh) - certified_wh - elsewhere_wh)
-                for energy_wh, limit_wh, certified_wh, elsewhere_wh in zip(
-                    given_wh, capacity_wh, readings.certified_wh, readings.elsewhere_wh, strict=True
-                )
-            ]
-            beyond = any(map(gt, given_wh, capacity_wh))
-            if device.terms.technology != STORAGE:
-                return PendingOutput(owner, name, device, readings, free_wh, 0, beyond)
-            if is_closed(device, day):
-                nothing = [0] * len(free_wh)
-                return PendingOutput(
-                    owner, name, device, readings, nothing, device.stored_uwh, beyond
-                )
-            discharge = certifiable_output(device, readings, free_wh, final.starts_s)
-            return PendingOutput(
-                owner, name, device, readings, discharge.free_wh, discharge.stored_uwh, beyond
-            )
-    return None
+    free_wh = [
+        max(0, min(energy_wh, limit_wh) - certified_wh - elsewhere_wh)
+        for energy_wh, limit_wh, certified_wh, elsewhere_wh in zip(
+            output_wh, capacity_wh, readings.certified_wh, readings.elsewhere_wh, strict=True
+        )
+    ]
+    beyond = any(map(gt, output_wh, capacity_wh))
+    if device.terms.technology != STORAGE:
+        return PendingOutput(owner, name, device, readings, free_wh, 0, beyond)
+    if is_closed(device, day):
+        nothing = [0] * len(free_wh)
+        return PendingOutput(owner, name, device, readings, nothing, device.stored_uwh, beyond)
+    discharge = certifiable_output(device, readings, free_wh, final.starts_s)
+    return PendingOutput(
+        owner, name, device, readings, discharge.free_wh, discharge.stored_uwh, beyond
+    )
 
 
 def certify(

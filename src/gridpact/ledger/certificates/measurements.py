@@ -19,6 +19,7 @@ from gridpact.core.model.certificates import (
 )
 from gridpact.ledger.certificates.bundles import pad_to_slots
 from gridpact.ledger.certificates.devices import LOAD, devices_by_owner, output_max_wh
+from gridpact.ledger.certificates.export_limits import deduct_excess
 from gridpact.ledger.certificates.keys import (
     DEVICE_READINGS,
     final_slots_key,
@@ -79,6 +80,12 @@ def _keep_day(
         list_sales(draft, market, at_s, draft.require(slot_key(market.market, at_s), SlotState))
         for at_s in starts
     ]
+    allowed_wh = {}
+    for owner in filter(devices.__contains__, by_owner):
+        given_wh = {register: given for register, (_, given) in by_owner[owner].items()}
+        allowed_wh[owner] = deduct_excess(
+            draft, draft.rules_version, market, owner, starts, given_wh
+        )
     certified_wh: list[dict[str, int]] = [{} for _ in starts]
     if draft.rules_version >= PRO_RATA_SINCE and is_real_market(draft, market.market):
         lengths_s = lengths_of(rules, draft, market.market, starts)
@@ -88,14 +95,14 @@ def _keep_day(
             if not has_estimated_output(draft, market.market, owner, day)
         }
         outputs = _list_outputs(
-            draft, rules, measured_devices, by_owner, opened[before:], lengths_s
+            draft, rules, measured_devices, allowed_wh, opened[before:], lengths_s
         )
         green_buyers = list_green_buyers(draft)
         sales = [pair_again(*slot, green_buyers) for slot in zip(sales, outputs, strict=True)]
         certified_wh = _get_energies(outputs)
     elif premiums:
         certified_wh = _get_energies(
-            _list_outputs(draft, rules, devices, by_owner, opened[before:])
+            _list_outputs(draft, rules, devices, allowed_wh, opened[before:])
         )
     traded = sum_by_member(sales, before, premiums, certified_wh)
     generated: dict[tuple[str, str], int] = {}
@@ -151,23 +158,24 @@ def _list_outputs(
     draft: Draft,
     rules: Rules,
     devices: Mapping[str, Mapping[str, Device]],
-    readings: RegisterReadings,
+    outputs_wh: Mapping[str, Mapping[str, Sequence[int]]],
     opened: Sequence[int],
     lengths_s: Sequence[int] = (),
 ) -> list[dict[str, CertifiedOutput]]:
     """Return, per slot and owner, the output whose certificates are delivered with trades.
 
     Args:
+        outputs_wh: the output within the export limits, by owner and register.
         lengths_s: the lengths of the slots, if output beyond a device's capacity is left out.
     """
     by_slot: list[dict[str, CertifiedOutput]] = [{} for _ in opened]
-    for owner, registers in readings.items():
+    for owner, registers in outputs_wh.items():
         for name, device in devices.get(owner, {}).items():
             register, terms = register_of(name, device), device.terms
             if register not in registers or terms.technology == LOAD or terms.official_go:
                 continue
             if require_zone(rules, draft, terms.zone).scheme.with_trades:
-                given_wh = active_wh(device, registers[register][1], opened)
+                given_wh = active_wh(device, registers[register], opened)
                 if lengths_s:
                     given_wh = certifiable_wh(device, given_wh, opened, lengths_s)
                 for outputs, energy_wh in zip(by_slot, given_wh, strict=True):

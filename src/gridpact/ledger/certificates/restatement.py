@@ -72,7 +72,7 @@ from gridpact.ledger.certificates.withdrawal import withdraw
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import DeferredContext
+from gridpact.ledger.rules.interfaces import DeferredContext, rules_version
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.postings import SlotPostings
 
@@ -108,7 +108,8 @@ def restate(draft: Draft, plan: Restatement, premiums: Mapping[str, Sequence[Bil
         for name, device in owned.items()
         if any(plan.due_wh.get(owner, ())) and name == plan.plants[owner][0]
     }
-    outputs = list_uncertified(draft, rules.markets[plan.market], day, devices)
+    version = rules_version(rules, draft)
+    outputs = list_uncertified(draft, rules.markets[plan.market], day, devices, version)
     outputs = [output for output in outputs if any(output.free_wh)]
     issue_outputs(rules, draft, plan.zone_name, day, outputs, is_reissue=is_reissued)
     if is_reissued:

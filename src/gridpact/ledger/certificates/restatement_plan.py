@@ -19,6 +19,7 @@ from gridpact.core.model.certificates import (
     Zone,
 )
 from gridpact.ledger.certificates.devices import LOAD, devices_by_owner
+from gridpact.ledger.certificates.export_limits import deduct_excess
 from gridpact.ledger.certificates.holdings import is_expired
 from gridpact.ledger.certificates.keys import SLOT_TRADES, final_slots_key
 from gridpact.ledger.certificates.measurements import (
@@ -78,7 +79,8 @@ def plan_restatement(
         divided: each member's energy in these slots.
     """
     final, zones = draft.get(final_slots_key(day), FinalSlots), draft.group(f"zone/{market}")
-    if final is None or len(zones) != 1 or rules_version(rules, draft) < PRO_RATA_SINCE:
+    version = rules_version(rules, draft)
+    if final is None or len(zones) != 1 or version < PRO_RATA_SINCE:
         return None
     zone, starts_s = draft.require(zones[0], Zone), final.starts_s
     shares = divided.corrected
@@ -122,7 +124,11 @@ def plan_restatement(
         is_changed |= after != before
         is_changed |= bool(zone.scheme.with_trades) and _differs(measured.get(owner), own)
         if device is not None and device.terms.meter == after.register:
-            output_wh = certifiable_wh(device, after.given_wh, opened, lengths_s)
+            given_wh = {after.register: after.given_wh}
+            allowed_wh = deduct_excess(
+                draft, version, rules.markets[market], owner, starts_s, given_wh
+            )
+            output_wh = certifiable_wh(device, allowed_wh[after.register], opened, lengths_s)
             is_estimated = any(share.energy.estimated and share.energy.export_wh for share in own)
             due_wh[owner] = [
                 0 if is_estimated else max(0, energy_wh - official_wh)
