@@ -13,6 +13,7 @@ from gridpact.core.model import Closure, Role, Verdict
 from gridpact.ledger.accounts.account_closure import SUBJECT_FIELDS
 from gridpact.ledger.kernel import Privacy, State
 from gridpact.ledger.kernel.envelope import Transaction
+from gridpact.ledger.oversight.notices import remove_from_notices
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import Leaf, closure_key, of_kind
 from gridpact.ledger.rules.kinds import Kind
@@ -56,6 +57,7 @@ def request_erasure(call: Call, body: NameErasure, _: None) -> Verdict:
     if call.draft.get(key, ErasureRequest) is not None:
         return Verdict.ERASURE_REPEATED
     call.draft.put(key, ErasureRequest(call.height, call.time_s, []))
+    remove_from_notices(call, body.participant)
     return Verdict.ACCEPTED
 
 

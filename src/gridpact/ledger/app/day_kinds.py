@@ -30,12 +30,14 @@ DAY_KINDS: dict[int, KindRule] = {
     Kind.MEMBERSHIP: KindRule(
         Role.OPERATOR,
         memberships.set_membership,
-        effect=notices.apply_membership,
+        effect=notices.apply_membership_and_notify,
         rank=58,
         since=5,
     ),
-    Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, notices.report_day, since=5),
-    Kind.MARKED_DAY_ENERGY: KindRule(Role.METERING_OPERATOR, notices.report_marked_day, since=6),
+    Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, notices.report_day_and_notify, since=5),
+    Kind.MARKED_DAY_ENERGY: KindRule(
+        Role.METERING_OPERATOR, notices.report_marked_day_and_notify, since=6
+    ),
     Kind.BILL_DAY: KindRule(
         Role.OPERATOR, day_bills.bill_day, effect=day_bills.apply_bill_day, rank=88, since=6
     ),

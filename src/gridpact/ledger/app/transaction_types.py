@@ -185,7 +185,9 @@ CORE_KINDS: dict[int, KindRule] = {
     Kind.CANCEL: KindRule(Role.MEMBER, cancellation.cancel_order),
     Kind.PHASE: KindRule(Role.OPERATOR | Role.VALIDATOR, phases.move_phase),
     Kind.BARRIER: KindRule(Role.OPERATOR, phases.pass_barrier, since=5),
-    Kind.READING_BATCH: KindRule(Role.METER | Role.METERING_OPERATOR, confirmations.report_batch),
+    Kind.READING_BATCH: KindRule(
+        Role.METER | Role.METERING_OPERATOR, confirmations.report_batch_and_note
+    ),
     Kind.READING: KindRule(Role.METER | Role.METERING_OPERATOR, readings.report_reading),
     Kind.MEMBER_CARBON: KindRule(
         Role.OPERATOR | Role.GRID_COMPANY,
@@ -269,7 +271,7 @@ REGISTER_LEAVES = (
     SUPPLY_LEAVES,
     (SUSPENSION_LEAF,),
 )
-BEFORE_FINAL = (keep_final_slots,)
+BEFORE_FINAL = (keep_final_slots, confirmations.note_stated_allocations)
 """Registry hooks that read a slot before its readings are archived."""
 
 SCORE_PARTS = (score_certificates, score_cycles)

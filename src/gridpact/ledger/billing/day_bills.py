@@ -53,7 +53,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.oversight.confirmations import find_provenance, record_provenance
-from gridpact.ledger.oversight.notices import has_oversight, note_feed_in
+from gridpact.ledger.oversight.notices import note_billed_feed_in
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.fulfilment import FULFILMENT_SINCE
 from gridpact.ledger.rules.genesis import Market
@@ -127,13 +127,7 @@ def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
         refund_unbacked_sales(claimed.rules, draft, body.market, body.day)
         follow_billed_day(claimed, body.market, body.day, counted)
         record_provenance(draft, body.period, provenance)
-        # Where devices are billed, no imported readings have shown a new producer before.
-        for owner in divided.corrected if has_oversight(claimed.rules, draft) else ():
-            if (
-                day := draft.get(member_day_key(owner, body.market, body.day), MemberDay)
-            ) is not None:
-                points = [point.point for point in day.points if point.given_wh]
-                note_feed_in(claimed, body.market, body.day, owner, points)
+        note_billed_feed_in(claimed, body.market, body.day, divided.corrected)
     return verdict
 
 

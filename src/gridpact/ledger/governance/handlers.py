@@ -262,8 +262,9 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     Its changes are checked again, since the state may have changed after the proposal was made.
 
     Rejections: NOT_A_VALIDATOR, PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING,
-    and those of `find_obstacle`; for an attached part those of `find_policy_obstacle`,
-    `find_oversight_obstacle` or `find_community_obstacle`.
+    and those of `find_obstacle`; for the office's policy those of `find_policy_obstacle`; for the
+    witness or the VAT status those of `find_oversight_obstacle`; for a parent chain's community
+    those of `find_community_obstacle`.
     """
     draft, changes = call.draft, body.changes
     seats = get_seats(call.rules.genesis, draft)

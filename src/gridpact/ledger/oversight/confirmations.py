@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from gridpact.core.model import Party, Role, Verdict
+from gridpact.core.model import Party, Role, SlotState, Verdict
 from gridpact.ledger.days.checks import (
     CHECK,
     CheckedMember,
@@ -29,11 +29,11 @@ from gridpact.ledger.oversight.types import (
     Statements,
     provenance_key,
 )
-from gridpact.ledger.rules import readings
-from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.interfaces import Call
-from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.terms import StateReader, is_date
+from gridpact.ledger.rules.genesis import Genesis, Market
+from gridpact.ledger.rules.interfaces import Call, Rules
+from gridpact.ledger.rules.keys import party_key, slot_key
+from gridpact.ledger.rules.readings import report_batch
+from gridpact.ledger.rules.terms import ReadingSource, StateReader, get_terms_on, is_date
 from gridpact.ledger.rules.timetable import find_plan
 from gridpact.ledger.rules.transactions import BatchPayload, ReportBatch
 from gridpact.ledger.rules.witness import WITNESS_KEY, WitnessKey, get_witness
@@ -151,31 +151,61 @@ def _lacks_only_points(differences: Iterable[PointDifference]) -> bool:
     return all(item.reason == Reason.NOT_ON_LEDGER for item in differences)
 
 
-def report_batch(call: Call, body: ReportBatch, payload: BatchPayload) -> Verdict:
-    """Store readings like `readings.report_batch`, and note if slots get unconfirmed ones."""
-    draft, verdict = call.draft, readings.report_batch(call, body, payload)
+def report_batch_and_note(call: Call, body: ReportBatch, payload: BatchPayload) -> Verdict:
+    """Store one version of the readings of consecutive slots, atomically.
+
+    With a witness, the member's check records it if the slots get unconfirmed readings.
+
+    Rejections: those of `report_batch`.
+    """
+    draft, verdict = call.draft, report_batch(call, body, payload)
     if verdict != Verdict.ACCEPTED or call.roles == Role.METER or not get_witness(draft):
         return verdict
     if (plan := find_plan(draft, call.rules.markets[body.market], body.first_start_s)) is None:
         return verdict
     member = read_check(draft, body.market, body.owner, plan.day.day)
     has_energy = any(item.import_wh or item.export_wh for item in payload.readings)
-    if member.is_accepted or (member.file is None and not has_energy):
-        return verdict
+    if member.file is not None or has_energy:
+        _note_use(draft, body.market, plan.day.day, member)
+    return verdict
+
+
+def note_stated_allocations(draft: Draft, _: Rules, market: Market, starts: range) -> None:
+    """Record the unconfirmed files with which slots become final, if they state an allocation.
+
+    Slots read an allocation from the present files, and not from their readings. The office could
+    otherwise cancel trades with a false one, and restore the confirmed file afterwards.
+    """
+    if not get_witness(draft):
+        return
+    slots = (draft.require(slot_key(market.market, start_s), SlotState) for start_s in starts)
+    for day in sorted({slot.tariff.billing_day for slot in slots}):
+        members = list_day_checks(draft, market.market, day)
+        points = (point for member in members if member.file for point in member.file.points)
+        if any(point.allocated_wh or point.sold_wh for point in points):
+            for member in members:
+                _note_use(draft, market.market, day, member)
+
+
+def _note_use(draft: Draft, market: str, day: str, member: CheckedMember) -> None:
+    """Record that slots depend on a member's present readings, unless these are accepted."""
+    if member.is_accepted:
+        return
     check = member.check
     # If the office lacks only some points, a file that comes late needs no release.
     is_estimate = not (member.file and member.file.points) or (
         check.seen == member.digest and _lacks_only_points(check.differences)
     )
     used = sorted({*check.used, b"" if is_estimate else member.digest})
-    draft.put(check_key(body.owner, body.market, plan.day.day), replace(check, used=used))
-    return verdict
+    draft.put(check_key(member.member, market, day), replace(check, used=used))
 
 
 def list_day_checks(draft: Draft, market: str, day: str) -> list[CheckedMember]:
     """Return the checks on which a day's billing depends, in the order of the members."""
     keys = [*draft.group(f"membership/{market}"), *draft.group(f"{CHECK}/{market}/{day}")]
-    return list_checks(draft, market, day, sorted(set(map(owner_of, keys))))
+    members = (read_check(draft, market, name, day) for name in sorted(set(map(owner_of, keys))))
+    # A member without metering points stays after its release, so that invoices name the releaser.
+    return [item for item in members if item.file or item.check.used or item.is_accepted]
 
 
 def find_provenance(draft: Draft, market: str, day: str) -> DayProvenance | None:
@@ -183,6 +213,9 @@ def find_provenance(draft: Draft, market: str, day: str) -> DayProvenance | None
     members = list_day_checks(draft, market, day) if get_witness(draft) else []
     if not all(member.status.may_be_billed for member in members):
         return None
+    terms = get_terms_on(draft, market, day)
+    if terms is not None and terms.first_day <= day and terms.readings == ReadingSource.DEVICES:
+        return DayProvenance(day, [], [])  # The witness has compared files, which are not billed.
     witnesses = {item.check.witness for item in members if item.status == Status.CONFIRMED}
     released = (item.check for item in members if item.status == Status.RELEASED)
     releasers = {name for check in released for name in check.releasers}

@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from datetime import date, timedelta
-from typing import cast
 
 from msgspec.structs import replace
 
+from gridpact.core.codec import tagged_hash
 from gridpact.core.model import Verdict
 from gridpact.core.units import INT64_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR, floor_divide
-from gridpact.ledger.days import memberships, readings
+from gridpact.ledger.days.memberships import apply_membership
+from gridpact.ledger.days.readings import report_day, report_marked_day
 from gridpact.ledger.days.types import (
     DayEnergy,
     MarkedEnergy,
+    MemberDay,
     Membership,
     Participation,
     PointPrice,
     ReportDay,
     SetMembership,
     Share,
+    member_day_key,
     membership_key,
 )
+from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.limits.approvals import count_needed_approvals, list_approvers
 from gridpact.ledger.limits.check import ManualRows
 from gridpact.ledger.limits.explanation import is_same_day
@@ -32,6 +37,7 @@ from gridpact.ledger.oversight.types import (
     Notice,
     NoticeKind,
     Notices,
+    list_notices,
     new_points_key,
     notices_key,
 )
@@ -45,6 +51,7 @@ FIRST_TABLE_S = SECONDS_PER_HOUR
 """Time in which a large first member table is written, unless readings come earlier."""
 MEMBER_SHARE = 5
 """One member's manual rows are unusual above this fraction of the limit."""
+_DAYS_MAX = (date.max - date(1970, 1, 1)).days
 _NO_NOTICES = Notices(0, [], 0, [])
 _NO_MEMBERSHIP = Membership([], [], [])
 
@@ -59,27 +66,28 @@ class NoticeBoard:
 
     def __init__(self, context: Call | DeferredContext, market: str) -> None:
         self._draft, self._key, self._time_s = context.draft, notices_key(market), context.time_s
-        self._salt = context.transaction_id if isinstance(context, Call) else context.salt
+        self._secret = context.sealed[:SALT_BYTES] if isinstance(context, Call) else context.salt
         self.value = self._draft.get(self._key, Notices) or _NO_NOTICES
 
     def add(self, kind: NoticeKind, member: str, day: str = "", amount_nano: int = 0) -> None:
         """Add a notice. It absorbs an open one of its kind and member, which bounds the list."""
         same = [item for item in self.value.notices if (item.kind, item.member) == (kind, member)]
-        number, phase = (
-            self.value.last_number + 1,
-            min([self._draft.phase, *(n.phase for n in same)]),
-        )
+        number = self.value.last_number + 1
+        if member:  # `BILL_DAY` has no payload, and so no secret of its own.
+            self._secret = self._draft.derived_salt(member, self._key)
         day = min([day, *(item.day for item in same)])
         amount_nano = min(amount_nano + sum(item.amount_nano for item in same), INT64_MAX)
-        notice = Notice(number, kind, member, self._time_s, phase, day, amount_nano, [])
+        notice = Notice(number, kind, member, self._time_s, day, amount_nano, [])
         others = [item for item in self.value.notices if item not in same]
         self.store(replace(self.value, last_number=number, notices=[*others, notice]))
 
     def store(self, value: Notices) -> None:
         """Write the notices."""
-        # The first salt comes from a payload and stays, since not every transaction has a secret.
+        # Only a transaction with a payload has a secret, so each salt builds on the last one. It is
+        # hashed, because the payload's own salt must disappear when its member is erased.
         entry = self._draft.entry(self._key)
-        self._draft.put(self._key, value, self._salt if entry is None else entry.salt)
+        seed = self._secret if entry is None else entry.salt + self._secret
+        self._draft.put(self._key, value, tagged_hash(b"gridpact/notices/v1", seed))
         self.value = value
 
 
@@ -105,37 +113,49 @@ def acknowledge_notices(call: Call, body: AcknowledgeNotices, _: None) -> Verdic
     return Verdict.ACCEPTED
 
 
-def apply_membership(claimed: DeferredContext, body: SetMembership, payload: Membership) -> Verdict:
-    """Apply the terms like `memberships.apply_membership`, and tell the partners of past days."""
-    draft, member = claimed.draft, body.participant
-    verdict = memberships.apply_membership(claimed, body, payload)
+def remove_from_notices(call: Call, member: str) -> None:
+    """Take an erased member's id out of the open notices, which still need an acknowledgement."""
+    for market in call.rules.markets:
+        board = NoticeBoard(call, market)
+        notices = [replace(n, member="") if n.member == member else n for n in board.value.notices]
+        if notices != board.value.notices:
+            board.store(replace(board.value, notices=notices))
+
+
+def apply_membership_and_notify(
+    claimed: DeferredContext, body: SetMembership, payload: Membership
+) -> Verdict:
+    """Apply the terms, which also cover non-final days that are settled again.
+
+    From rules 8, the partners get a notice if past days change.
+
+    Rejections: those of `apply_membership`.
+    """
+    draft, market, member = claimed.draft, body.market, body.participant
+    verdict = apply_membership(claimed, body, payload)
     if verdict != Verdict.ACCEPTED or not has_oversight(claimed.rules, draft):
         return verdict
-    board = NoticeBoard(claimed, body.market)
-    if draft.entry(notices_key(body.market)) is None:
-        is_first = not draft.state.group(f"membership/{body.market}")
-        until_s = min(claimed.time_s + FIRST_TABLE_S, INT64_MAX) if is_first else 0
+    # The office clears changed terms before it sets them, so only the barrier's net effect counts.
+    board, earlier = NoticeBoard(claimed, market), draft.state.draft(draft.phase)
+    if not draft.state.group(f"membership/{market}"):
+        until_s = min(claimed.time_s + FIRST_TABLE_S, INT64_MAX)
         board.store(replace(board.value, first_table_until_s=until_s))
     if claimed.time_s < board.value.first_table_until_s:
         return verdict
-    # The office clears changed terms before it sets them, so only the barrier's net effect counts.
-    entry = draft.state.entries.get(membership_key(member, body.market))
-    before = _NO_MEMBERSHIP if entry is None else cast("Membership", entry.value)
-    added = _list_points(payload) - _list_points(before)
-    if added:
-        known = draft.get(new_points_key(member), NewPoints) or NewPoints([])
-        draft.put(new_points_key(member), NewPoints(sorted({*known.points, *added})))
+    before = earlier.get(membership_key(member, market), Membership) or _NO_MEMBERSHIP
+    unused = earlier.get(new_points_key(member), NewPoints) or NewPoints([])
+    new = sorted(_list_points(payload) - _list_points(before).difference(unused.points))
+    draft.put_or_delete(new_points_key(member), NewPoints(new) if new else None)
+    own = NoticeKind.BACKDATED_MEMBERSHIP, member
+    notices = [item for item in board.value.notices if (item.kind, item.member) != own]
+    notices += [item for item in list_notices(earlier, market) if (item.kind, item.member) == own]
+    if (notices := sorted(notices, key=lambda item: item.number)) != board.value.notices:
+        board.store(replace(board.value, notices=notices))
     # Days are counted in UTC here, so yesterday may still be the community's today.
     past_s = (floor_divide(claimed.time_s, SECONDS_PER_DAY) - 1) * SECONDS_PER_DAY
-    kind = NoticeKind.BACKDATED_MEMBERSHIP
-    if (changed_s := _find_first_change_s(before, payload, past_s)) is not None:
-        days = min(floor_divide(changed_s, SECONDS_PER_DAY), 2**21)
-        board.add(kind, member, (date(1970, 1, 1) + timedelta(days)).isoformat())
-    else:
-        own = kind, member, draft.phase
-        others = [n for n in board.value.notices if (n.kind, n.member, n.phase) != own]
-        if others != board.value.notices:
-            board.store(replace(board.value, notices=others))
+    if (changed_s := _find_first_change_s(before, payload)) < past_s:
+        days = min(floor_divide(changed_s, SECONDS_PER_DAY), _DAYS_MAX)
+        board.add(*own, (date(1970, 1, 1) + timedelta(days)).isoformat())
     return verdict
 
 
@@ -143,30 +163,39 @@ def _list_points(membership: Membership) -> set[str]:
     return {term.meter for term in membership.participations}
 
 
-def _find_first_change_s(before: Membership, after: Membership, until_s: int) -> int | None:
-    """Return the first time before `until_s` at which two memberships differ, or None."""
-    terms: list[list[Participation | Share | PointPrice]] = [
-        [*item.participations, *item.shares, *item.prices] for item in (before, after)
-    ]
-    times = {time_s for own in terms for term in own for time_s in (term.since_s, term.until_s)}
-    for time_s in sorted(time_s for time_s in times if time_s < until_s):
-        old, new = (
-            {replace(t, since_s=0, until_s=0) for t in own if t.since_s <= time_s < t.until_s}
-            for own in terms
-        )
-        if old != new:
-            return time_s
-    return None
+def _find_first_change_s(before: Membership, after: Membership) -> int:
+    """Return the first time at which two memberships differ; INT64_MAX if they never do."""
+    # A term that was only split or joined begins and ends at the same time, which cancels out.
+    steps: Counter[tuple[int, Participation | Share | PointPrice]] = Counter()
+    for sign, item in ((1, before), (-1, after)):
+        terms: list[Participation | Share | PointPrice]
+        terms = [*item.participations, *item.shares, *item.prices]
+        for term in terms:
+            if term.since_s < term.until_s:
+                values = replace(term, since_s=0, until_s=0)
+                steps[term.since_s, values] += sign
+                steps[term.until_s, values] -= sign
+    return min((time_s for (time_s, _), step in steps.items() if step), default=INT64_MAX)
 
 
-def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
-    """Store readings like `readings.report_day`, and tell the partners of a new producer."""
-    return _note_readings(call, body, payload, readings.report_day(call, body, payload))
+def report_day_and_notify(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
+    """Store the latest version of a member's readings for a day, and drop earlier quality marks.
+
+    From rules 8, the partners get a notice of a new producer.
+
+    Rejections: those of `report_day`.
+    """
+    return _note_readings(call, body, payload, report_day(call, body, payload))
 
 
-def report_marked_day(call: Call, body: ReportDay, payload: MarkedEnergy) -> Verdict:
-    """Store readings like `readings.report_marked_day`, and tell the partners of a new producer."""
-    return _note_readings(call, body, payload, readings.report_marked_day(call, body, payload))
+def report_marked_day_and_notify(call: Call, body: ReportDay, payload: MarkedEnergy) -> Verdict:
+    """Store a member's readings for a day together with their quality marks.
+
+    From rules 8, the partners get a notice of a new producer.
+
+    Rejections: those of `report_marked_day`.
+    """
+    return _note_readings(call, body, payload, report_marked_day(call, body, payload))
 
 
 def _note_readings(
@@ -176,11 +205,28 @@ def _note_readings(
         if (board := NoticeBoard(call, body.market)).value.first_table_until_s:
             board.store(replace(board.value, first_table_until_s=0))
         points = [point.point for point in payload.points if any(point.given_wh)]
-        note_feed_in(call, body.market, body.day, body.participant, points)
+        _note_feed_in(call, body.market, body.day, body.participant, points)
     return verdict
 
 
-def note_feed_in(
+def note_billed_feed_in(
+    claimed: DeferredContext, market: str, day: str, members: Iterable[str]
+) -> None:
+    """Tell the partners of a billed day's new producers that no imported readings have shown.
+
+    Their devices may be billed, or their readings were imported before their membership.
+    """
+    draft = claimed.draft
+    for member in members if has_oversight(claimed.rules, draft) else ():
+        billed = draft.get(member_day_key(member, market, day), MemberDay)
+        points = [point.point for point in (billed.points if billed else ()) if point.given_wh]
+        # A member without a membership trades too, and the office's commands never create one.
+        if points and draft.entry(membership_key(member, market)) is None:
+            NoticeBoard(claimed, market).add(NoticeKind.NEW_PRODUCER, member, day)
+        _note_feed_in(claimed, market, day, member, points)
+
+
+def _note_feed_in(
     context: Call | DeferredContext, market: str, day: str, member: str, points: Iterable[str]
 ) -> None:
     """Tell the partners if any of these metering points is new, and feeds in for the first time."""

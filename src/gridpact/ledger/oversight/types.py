@@ -86,9 +86,8 @@ class Notice(Wire, frozen=True):
     number: PositiveQuantity
     kind: NoticeKind
     member: str
-    """Empty if it concerns the community."""
+    """Empty if it concerns the community, or a member that has been erased."""
     time_s: Natural
-    phase: Natural
     day: str
     """The first day with feed-in, or the first day that has changed; empty for other kinds."""
     amount_nano: Int64

@@ -45,7 +45,8 @@ def get_witness(state: StateReader) -> str:
 
 def list_first_witnesses(genesis: Genesis) -> list[str]:
     """Return the parties that a genesis file marks as witness. A valid file has at most one."""
-    if genesis.app_version < OVERSIGHT_SINCE:
+    # A witness needs terms, which a file of version 4 does not have.
+    if genesis.app_version < OVERSIGHT_SINCE or genesis.version < 5:
         return []
     return [party.party for party in genesis.parties if party.roles & Role.WITNESS]
 

@@ -29,6 +29,8 @@ from gridpact.node.storage.tables import LedgerTables
 NAMED_MAX = 8
 """Maximum number of participants listed in an error message."""
 _SHARED_KINDS = (Kind.ISSUE_CERTIFICATES, Kind.REPORT_OFFICIAL, Kind.CLEARING)
+_CHECKS = (Kind.CONFIRM_READINGS, Kind.RELEASE_READINGS)
+"""Kinds whose payload has the hashes of other members' readings, which no member may receive."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +61,7 @@ def transactions_about(
         own
         for own in rows
         if concerns(own.envelope.sender, own.body, parties)
-        or not parties.isdisjoint(_members_in_payload(own))
+        or (own.envelope.kind not in _CHECKS and not parties.isdisjoint(_members_in_payload(own)))
     ]
 
 
@@ -67,8 +69,8 @@ def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]
     """Yield for each transaction its sequence number if an erasure deletes its payload, else None.
 
     Besides those of `transactions_about`, these are payloads that the participant shares with
-    others, and that an export therefore leaves out: an issuer's figures for its devices, and the
-    solver's schedules for slots in which it bid.
+    others, and that an export therefore leaves out: an issuer's figures for its devices, the
+    solver's schedules for slots in which it bid, and the validators' checks of its readings.
 
     Raises:
         StoreError: a stored envelope cannot be decoded.

@@ -26,6 +26,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.oversight.confirmations import find_provenance, record_provenance
+from gridpact.ledger.oversight.notices import note_billed_feed_in
 from gridpact.ledger.rules.exclusive_billing import is_day_taken
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
@@ -159,6 +160,7 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
         draft.put(member_day_key(owner, body.market, body.day), day)
     draft.put(day_key(body.market, body.day), settled)
     record_provenance(draft, body.period, provenance)
+    note_billed_feed_in(claimed, body.market, body.day, after)
     if timed is not None:
         draft.put(timed_key, timed)
     elif timed_before is not None:
