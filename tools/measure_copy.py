@@ -30,6 +30,7 @@ from gridpact.community.actions.office_copy import ChooseTarget
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.types import Session
+from gridpact.community.folder_lock import lock_folder
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import format_member
 from gridpact.community.modes.lookup import get_mode
@@ -110,9 +111,10 @@ def change_address(session: Session, street: str) -> None:
 def time_monthly_run(name: str, session: Session) -> None:
     """Issue and send the last month's documents, and write its SEPA files."""
     period = f"{session.today - timedelta(1):%Y-%m}"
-    with print_times(name), follow_target(session.office.folder), print_copies():
+    folder = session.office.folder
+    with print_times(name), lock_folder(folder), follow_target(folder), print_copies():
         report = apply(session, ApproveRun(period))
-    files = len(list(session.office.folder.glob("payments/*.xml")))
+    files = len(list(folder.glob("payments/*.xml")))
     # Without a target, the backup is left out, because there is no place for it.
     print(f"  {len(report.run.numbers)} documents, {files} SEPA files; left out: {report.undone}")
 

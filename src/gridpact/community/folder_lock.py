@@ -46,6 +46,12 @@ def lock_folder(folder: Path, on_wait: Callable[[], None] = lambda: None) -> Ite
         yield
 
 
+def is_locked(folder: Path) -> bool:
+    """Return whether a program is changing a community right now."""
+    with (folder / LOCK).open("ab") as file:
+        return not take_lock(file.fileno())
+
+
 def _observe_node(folder: Path) -> None:
     """Start timing an outage now, so that a wait for the lock and one for a quorum overlap."""
     if runs_by_itself(folder / LEDGER):

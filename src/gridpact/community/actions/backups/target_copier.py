@@ -14,6 +14,7 @@ from typing import NamedTuple
 from gridpact.community.actions.backups.records import RECOVERY, is_kept, stamp_records
 from gridpact.community.actions.backups.snapshots import has_lost_changes, write_snapshot
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.folder_lock import is_locked
 from gridpact.community.office import is_moving
 from gridpact.community.restore import MARK
 from gridpact.community.targets.local_state import (
@@ -325,7 +326,9 @@ def follow_target(folder: Path) -> Iterator[None]:
         while not stop.wait(pause_s):
             started_s = time.thread_time()
             try:
-                update_target(folder)
+                # A copy of half a close would be sent again a moment later.
+                if read_choice(folder) is not None and not is_locked(folder):
+                    update_target(folder)
             except Exception:  # noqa: BLE001 - an unattended program tries again
                 _log.exception("copy not made")
             pause_s = max(POLL_S, PAUSE_FACTOR * (time.thread_time() - started_s))
