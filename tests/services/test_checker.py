@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
 from pypdf import PdfReader
 from tests.released.recordings import list_recordings
-from tests.support import corrected_invoices, seller_invoices
+from tests.support import corrected_invoices, seller_invoices, witnessed_invoices
 from tests.support import trading_invoices as trading
 from tests.support.archived_community import archive_november
 from tests.support.community_folder import ADA, SUN, SUNS, TODAY, join, month, new_office
@@ -158,7 +158,7 @@ def test_invoices_in_sellers_names_are_proved_and_a_changed_gift_is_not(
     assert len(paths) == 4
     for path in paths.values():
         reason, text = check_file(page, path.read_bytes(), code)
-        assert (reason, "The energy on this document is right" in text) == ("", True)
+        assert (reason, "The energy on this document matches" in text) == ("", True)
     for old, new, expected in (
         (">8.000<", ">8.001<", "other-quantity"),
         ("-m1-", "-m5-", "forged"),
@@ -170,6 +170,22 @@ def test_invoices_in_sellers_names_are_proved_and_a_changed_gift_is_not(
     reason, text = check_file(page, contract, code)
     assert (reason, "before you pay" in text) == ("supply-contract", False)
     assert "community" not in page.inner_text("body")
+
+
+def test_the_page_checks_who_confirmed_the_readings(page, browser, pool, issued, tmp_path) -> None:
+    path, code = pool.submit(witnessed_invoices.invoice_november, tmp_path).result()
+    assert check_file(page, path.read_bytes(), code)[0] == ""
+    confirmed, released = page.locator("#result .readings").all_inner_texts()
+    assert ("validator-2" in confirmed, "validator-3" in released) == (True, True)
+    for data, reason in witnessed_invoices.list_forgeries(path):
+        assert check_file(page, data, code)[0] == reason
+    check_file(page, issued.file(1).read_bytes(), issued.code)
+    assert "but the office" in page.inner_text("#result .readings")
+    with browser.new_context() as context:
+        saved = context.new_page()
+        for checker in list_recordings("checker.html"):
+            saved.goto(checker.as_uri())
+            assert check_file(saved, path.read_bytes(), code)[0] == ""
 
 
 def correct_november(home: Path, mode: str) -> list[tuple[Path, str]]:
@@ -389,11 +405,11 @@ def test_removing_any_check_changes_the_result_for_a_forgery(
 
 
 SHOWN = {
-    1: ["The energy on this document is right", "Invoice 2026-0001", "30.30\N{NO-BREAK SPACE}€"],
-    2: ["It is right that there is no energy", "Invoice 2026-0002", "Sun GmbH", "1.50"],
-    3: ["The energy on this document is right", "Credit note 2026-0003", "Sun GmbH", "24.00"],
-    4: ["takes back 2026-0001 in full", "Cancellation 2026-0004", "Ada Moser", "proved"],
-    5: ["Not everything is proved", "in place of 2026-0001", "proved: 28.80", "proof: -4.80"],
+    1: ["The energy on this document matches", "Invoice 2026-0001", "30.30\N{NO-BREAK SPACE}€"],
+    2: ["The records have no energy", "Invoice 2026-0002", "Sun GmbH", "1.50"],
+    3: ["The energy on this document matches", "Credit note 2026-0003", "Sun GmbH", "24.00"],
+    4: ["takes back 2026-0001 in full", "Cancellation 2026-0004", "Ada Moser", "in the records"],
+    5: ["Not everything is proved", "in place of 2026-0001", "records: 28.80", "proof: -4.80"],
 }
 """Expected English text for each invoice number."""
 
@@ -500,7 +516,7 @@ def test_the_checker_works_without_web_crypto(issued: Invoices, browser: Browser
     page.goto((issued.home / "check.html").as_uri())
     assert page.evaluate("crypto.subtle === undefined")
     data = issued.file(1).read_bytes()
-    assert "The energy on this document is right" in check_file(page, data, issued.code)[1]
+    assert "The energy on this document matches" in check_file(page, data, issued.code)[1]
     changed = issued.sent()
     FORGERIES["a_changed_bill"](changed, Random(SEED))
     assert check_file(page, changed.file(), changed.code)[0] == "forged"

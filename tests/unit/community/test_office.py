@@ -464,8 +464,9 @@ def test_a_document_proves_its_bill_to_whoever_has_the_neighbours_code(office: O
     assert good.output.splitlines()[1:] == [
         "2026-0001 of Ada Moser:",
         "  energy 28.80 + fee 1.50 = 30.30 EUR, as on the document",
-        "proved by the ledger, for its member m1 in 2026-11:",
+        "the ledger has these amounts, for its member m1 in 2026-11:",
         "  energy 28.80",
+        "nobody but the office vouches for the readings",
         "any later correction appears on a later document",
     ]
     assert (bad.exit_code, "does not begin with" in bad.output) == (1, True)

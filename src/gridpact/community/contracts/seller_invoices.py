@@ -13,6 +13,7 @@ import msgspec
 from gridpact.community.bill_items import get_day, get_energy_wh, get_purpose
 from gridpact.community.contracts.records import find_holding
 from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.invoicing.readings_claim import ReadingsClaim
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.types import Day, Document, Line, Party, Vat
 from gridpact.community.membership.contract_parties import list_contracts
@@ -166,6 +167,7 @@ class SellerInvoices:
             draft,
             seller=self._name_seller(seller, draft.lines),
             organiser=draft.seller,
+            readings=ReadingsClaim(),  # An organiser's market has no validators to confirm them.
             through_organiser=through_organiser or msgspec.UNSET,
             account_holder=(not is_gift and seller.member.account_holder) or msgspec.UNSET,
             mandate=draft.mandate if through_organiser else None,

@@ -43,7 +43,10 @@ class ClosedBill(msgspec.Struct, frozen=True):
     deferred: list[BillLine] = []
     """Lines of this bill that belong to another period since the period length was changed."""
     source_proofs: list[bytes] = []
-    """Proofs of the bills of a former period length from which lines were moved here."""
+    """Proofs of the bills of a former period length from which lines were moved here.
+
+    With a witness, those of the bills' provenance entries follow.
+    """
 
     @property
     def seller(self) -> str:

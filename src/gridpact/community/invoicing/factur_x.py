@@ -9,8 +9,10 @@ from gridpact.community.invoicing.labels import (
     REHEARSAL,
     describe_earlier_amount,
     describe_organiser,
+    describe_readings,
     name_set_off,
 )
+from gridpact.community.invoicing.readings_claim import SUBJECT_CODE
 from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.invoicing.types import Document, Line, Party, Vat
 from gridpact.core.text.translation import Translator
@@ -38,10 +40,13 @@ def write_xml(document: Document) -> bytes:
     rehearsal = translator.render(REHEARSAL) if document.rehearsal else ""
     introduction, closing = (" ".join(t or ()) for t in (document.introduction, document.closing))
     organiser = describe_organiser(document, translator)
-    notes = (rehearsal, introduction, *organiser, *document.notes, *rates, closing)
+    readings = describe_readings(document, translator)
+    notes = (rehearsal, introduction, *organiser, *readings, *document.notes, *rates, closing)
     coded_notes = [(REASON, reason) for reason in document.correction_reasons or ()]
     if document.earlier_cents:  # It is only a note, since accounting programs have it already.
         coded_notes.append((PAYMENT_INFORMATION, describe_earlier_amount(document, translator)))
+    if document.readings and (claim := document.readings.format_note()):
+        coded_notes.append((SUBJECT_CODE, claim))
     before_cents = document.owed_cents - document.due_cents
     parts: dict[str, Any] = {
         "BT-1": document.number,

@@ -104,6 +104,13 @@ def name_chart(document: Document, shared: Energy, other: Energy) -> tuple[Messa
     )
 
 
+def describe_readings(document: Document, translator: Translator) -> list[str]:
+    """Return the sentence on who confirmed a document's readings, if it has one."""
+    if not document.readings:
+        return []
+    return [translator.render(document.readings.describe(of_organiser=bool(document.organiser)))]
+
+
 def describe_organiser(document: Document, translator: Translator) -> list[str]:
     """Return the sentence that names the organiser, if it issued a document for a seller."""
     if not (organiser := document.organiser):

@@ -144,7 +144,11 @@ def page_of(document: Document, *, with_payment: bool = True) -> dict[str, Any]:
         "sentences": [text.split("*") for text in labels.summarize(document, translator)],
         **format_table(document, translator),
         "account": format_account(document, payment, translator),
-        "notes": [*(t.vat.reason for t in document.vat_totals if t.vat.reason), *document.notes],
+        "notes": [
+            *(total.vat.reason for total in document.vat_totals if total.vat.reason),
+            *labels.describe_readings(document, translator),
+            *document.notes,
+        ],
         "chart": _chart(document, translator),
         "payment": _payment(document, payment, translator) if has_payment else None,
         "check": check if document.check_code else None,

@@ -14,6 +14,7 @@ from typing import Literal
 
 from msgspec import UNSET, UnsetType
 
+from gridpact.community.invoicing.readings_claim import ReadingsClaim
 from gridpact.core.units import NANO_PER_CENT, floor_divide
 
 Item = Literal[
@@ -295,6 +296,8 @@ class Document:
     """The office's own words on why earlier periods are corrected."""
     earlier_cents: int | UnsetType = UNSET
     """The member's arrears at the issue, or its credit if negative. No amount here includes it."""
+    readings: ReadingsClaim | UnsetType = UNSET
+    """The parties that confirmed the readings; unset on a cancellation, and without readings."""
 
     def is_correction(self, line: Line) -> bool:
         """Return whether a line changes what an earlier document has billed."""

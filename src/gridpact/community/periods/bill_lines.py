@@ -148,6 +148,10 @@ class BillLines:
     def _read(self, member: str, name: str) -> list[BillLine]:
         """Return the lines of a bill that were neither moved nor deferred."""
         elsewhere = self._moved[member].union(self._deferred[member].get(name, ()))
+        return [line for line in self.read_all(member, name) if line not in elsewhere]
+
+    def read_all(self, member: str, name: str) -> list[BillLine]:
+        """Return the lines of a bill that have a day, on whichever documents they appear."""
         key = bill_key(member, name)
         rows, projected = self._store.documents(key), self._projected.get(key, ())
         # During a preview, the server may bill the very days that the preview has projected.
@@ -155,5 +159,4 @@ class BillLines:
             rows = rows[: bill.lines - len(projected)]
         stored = (decode(BillLine, row.data) for row in rows)
         # The charges with which a bill was closed have no day, and belong on no document.
-        lines = (line for line in (*stored, *projected) if line.slot_start_s)
-        return [line for line in lines if line not in elsewhere]
+        return [line for line in (*stored, *projected) if line.slot_start_s]

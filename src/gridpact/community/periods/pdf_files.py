@@ -20,6 +20,7 @@ from gridpact.community.office import SETTINGS
 from gridpact.community.periods.design import DESIGN, read_logo
 from gridpact.community.periods.documents import community_of
 from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.periods.provenance import is_provenance_proof
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atomically
 from gridpact.core.text.translation import Message
@@ -118,9 +119,11 @@ def _render(office: Office, document: Document, bill: ClosedBill, member: Party)
     Version 0.1 issued such documents without a PDF. Their stored form never changes, because the
     ledger holds its hash. A new document has the current text already, and so is rejected.
     """
-    attachments = {"bill.proof.json": bill.proof} | {
-        f"{index}.source-bill.json": proof for index, proof in enumerate(bill.source_proofs, 1)
-    }
+    attachments = {"bill.proof.json": bill.proof}
+    for index, proof in enumerate(bill.source_proofs, 1):
+        # Released checkers read every `.proof.json` and `.source-bill.json` as a bill.
+        kind = "provenance" if is_provenance_proof(proof) else "source-bill"
+        attachments[f"{index}.{kind}.json"] = proof
     # A seller's document has details of both parties, which the other one must not get.
     if office.has_partners and not document.organiser:
         attachments[STORED_FORM] = msgspec.json.encode(document)

@@ -7,9 +7,13 @@ from decimal import Decimal, InvalidOperation
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.invoicing.readings_claim import SUBJECT_CODE
 from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.periods.provenance import rate_days
+from gridpact.community.views.proved_readings import ProvedReadings
 from gridpact.ledger.kernel.key_parts import parse_bill_key, parse_namespace
 from gridpact.ledger.kernel.proofs import ProofError
+from gridpact.ledger.oversight.types import Provenance
 from gridpact.ledger.supply.bills import parse_seller
 
 if TYPE_CHECKING:
@@ -32,21 +36,24 @@ class Comparison(NamedTuple):
     """The breakdown as lines of English text."""
     is_complete: bool
     """Whether the proof covers all energy and market charges; later corrections are outside it."""
+    readings: ProvedReadings = ProvedReadings({})
 
 
 def compare_with_proof(
     xml: bytes, statement: Statement, ledger_currency: str = "", sources: Sequence[Statement] = ()
 ) -> Comparison:
-    """Break down a document's total and state which part of it the ledger proves.
+    """Break down a document's total and state which part of it the ledger has, and who vouches.
 
     Args:
         xml: the invoice XML embedded in the PDF.
         statement: the proved bill.
         ledger_currency: empty if the proof does not include the genesis file.
-        sources: proved bills of a former period length that hold days of the document.
+        sources: proved bills of a former period length that hold days of the document, and proved
+            provenance entries.
 
     Raises:
-        ProofError: energy or market charges differ from the bill, or its parts do not add up.
+        ProofError: energy or market charges differ from the bill, its parts do not add up, or it
+            claims more about its readings than the provenance entries show.
     """
     root = _parse_xml(xml)
     if parse_namespace(statement.key) != "bill":
@@ -90,7 +97,8 @@ def compare_with_proof(
 
     proved = dict.fromkeys(("energy", CHARGES, "corrections"), Decimal(0))
     sign = -1 if kind in INVOICES else 1
-    bills = {bill.key: bill for bill in (*sources, statement)}
+    entries = {item.key: item.value for item in sources if isinstance(item.value, Provenance)}
+    bills = {bill.key: bill for bill in (*sources, statement) if bill.key not in entries}
     if any(not key.startswith(f"bill/{member}/") for key in bills):
         raise ProofError(f"{number} contains the proof of another member's bill")
     if any(parse_seller(key) != parse_issuer(number) for key in bills):
@@ -101,6 +109,7 @@ def compare_with_proof(
     )
     row_days = [text("BillingSpecifiedPeriod/DateTimeString", row) for row in rows]
     last_month = max(last_day or "999912", first_day, *row_days)[:6]
+    billed_days = []
     for key, bill in bills.items():
         has_corrections = _format_first_day(parse_bill_key(key).name) >= first_day
         for line in bill.lines:
@@ -110,6 +119,7 @@ def compare_with_proof(
             day = f"{get_day(line):%Y%m%d}"
             part = _name_part(target[1], is_early=day < first_day)
             if day[:6] <= last_month and (has_corrections or day >= first_day):
+                billed_days.append((parse_bill_key(key).name, get_day(line)))
                 proved[part] += Decimal(sign * line.amount_nano).scaleb(-9)
                 unproved_wh -= get_energy_wh(line) if seller and part == "energy" else 0
     cents = Decimal(len(rows)).scaleb(-2)  # each row is rounded
@@ -120,6 +130,10 @@ def compare_with_proof(
             raise ProofError(f"{subject} on {number} is {here}, but the ledger has {there}")
     if unproved_wh and not old:  # Amounts alone prove nothing about a gift.
         raise ProofError(f"the energy on {number} differs by {unproved_wh:.0f} Wh from the ledger")
+    readings = ProvedReadings(rate_days(billed_days, entries, bill_name))
+    for note in root.iterfind(".//{*}IncludedNote"):
+        if text("SubjectCode", note) == SUBJECT_CODE:
+            readings.check_note(text("Content", note), number, is_replacement=bool(old))
 
     name = text(f"{'Buyer' if kind in INVOICES else 'Seller'}TradeParty/Name")
     verb = "takes back" if kind in CANCELLATIONS else "replaces"
@@ -132,7 +146,7 @@ def compare_with_proof(
     texts = [
         f"{number} of {name}{relation}:",
         f"  {sums or 0} = {total} {currency}, as on the document".replace("+ -", "- "),
-        f"proved by the ledger, for its member {member} in {period}{source}:",
+        f"the ledger has these amounts, for its member {member} in {period}{source}:",
         f"  {shown or 'no energy'}".replace("+ -", "- "),
     ]
     where = "not in this proof, as it was corrected later"
@@ -149,9 +163,10 @@ def compare_with_proof(
     if any(parts[part] != round(proved[part], 2) for part in proved.keys() - changed):
         texts.append("  the cents differ because the document rounds each row separately")
     is_complete = not changed and not unproved_wh
+    texts += readings.describe()
     if is_complete:
         texts.append("any later correction appears on a later document")
-    return Comparison(texts, is_complete)
+    return Comparison(texts, is_complete, readings)
 
 
 def _name_part(item: str, *, is_early: bool) -> str:

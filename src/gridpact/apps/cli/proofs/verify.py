@@ -35,6 +35,7 @@ this is the unsigned answer of {source}, and counts only if {community} is your 
 
 PAGE = b"%PDF-"
 """Marker at the start of a community's PDF documents, which embed a proof."""
+_FURTHER_PROOFS = (".source-bill.json", ".provenance.json")
 
 
 def verify(
@@ -184,7 +185,8 @@ def _extract_from_pdf(
 ) -> tuple[bytes, str, bytes, list[bytes]]:
     """Extract a PDF's proof, its block hash (checked against the printed code) and its XML.
 
-    The last item holds the proofs of other bills whose lines are on the document.
+    The last item holds the proofs of other bills whose lines are on the document, and of the
+    entries that say who confirmed the readings.
     """
     from gridpact.core.codec import CodecError
     from gridpact.ledger.kernel.blocks import read_record, record_hash
@@ -192,7 +194,7 @@ def _extract_from_pdf(
     from gridpact.ledger.kernel.proofs import ProofError, read_proof
 
     proofs = [files[name] for name in files if name.endswith(".proof.json")]
-    sources = [files[name] for name in files if name.endswith(".source-bill.json")]
+    sources = [files[name] for name in files if name.endswith(_FURTHER_PROOFS)]
     xml = files.get("factur-x.xml", b"")
     if not proofs or not xml:
         raise InputError(
@@ -230,7 +232,7 @@ def _verify_entry(
 
     Args:
         xml: invoice XML of the document that contained the proof, if any.
-        sources: proofs of other bills in that document.
+        sources: proofs of other bills and of provenance entries in that document.
         anchor: the facts of the anchor from which `root` was taken, if any.
     """
     from gridpact.apps.cli.proofs.statement_text import plain, print_statement
@@ -262,7 +264,8 @@ def _verify_entry(
     if xml and statement:  # only a PDF needs more than the base dependencies
         from gridpact.community.views.proof_comparison import compare_with_proof
 
-        about = compare_with_proof(xml, statement, currency, others).texts
+        comparison = compare_with_proof(xml, statement, currency, others)
+        about, facts["readings"] = comparison.texts, comparison.readings.to_json()
     if proved.receipt is not None:
         facts["transaction"] = proved.receipt.transaction.hex()
         facts["verdict"] = Verdict(proved.receipt.verdict).name

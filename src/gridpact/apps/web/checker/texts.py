@@ -24,10 +24,12 @@ TEXTS = {
         "same records hold for everybody."
     ),
     "check": Message("Check"),
-    "proved": Message("The energy on this document is right"),
+    "proved": Message("The energy on this document matches the records"),
     "proved_text": Message("It has the same amount in the records that the check code belongs to."),
-    "proved_charges": Message("Everything that the market billed on this document is right"),
-    "proved_none": Message("It is right that there is no energy on this document"),
+    "proved_charges": Message(
+        "Everything that the market billed on this document matches the records"
+    ),
+    "proved_none": Message("The records have no energy for this document either"),
     "partly": Message("Not everything is proved"),
     "partly_text": Message(
         "The records that this check code belongs to have another amount for energy. See below "
@@ -45,14 +47,28 @@ TEXTS = {
         total="{total}",
         name="{name}",
     ),
+    "who_vouches": Message("Who vouches for the readings"),
+    "readings_office": Message("Nobody but the office that issued this document."),
+    "readings_witness": Message("The witness {names} confirmed the readings.", names="{names}"),
+    "days_confirmed": Message(
+        "Days that the witness {names} confirmed: {count}", names="{names}", count="{count}"
+    ),
+    "days_released": Message(
+        "Days that {names} released without the witness's confirmation: {count}",
+        names="{names}",
+        count="{count}",
+    ),
+    "days_unconfirmed": Message(
+        "Days for which nobody but the office vouches: {count}", count="{count}"
+    ),
     "how": Message("How the total comes about"),
     "part_energy": Message("Energy", context="checker"),
     "part_charges": Message("Certificates, fees and penalties of the market"),
     "part_corrections": Message("Corrections for earlier days"),
     "part_fee": Message("Fees"),
     "part_vat": Message("VAT", context="checker"),
-    "is_proved": Message("proved"),
-    "proved_amount": Message("proved: {amount}", amount="{amount}"),
+    "is_proved": Message("in the records"),
+    "proved_amount": Message("in the records: {amount}", amount="{amount}"),
     "open_replaced": Message(
         "not in this proof: {amount}, corrected later as the office says. Ask if you do not know "
         "why.",
@@ -88,6 +104,9 @@ TEXTS = {
     "kind_13": Message("share of fines"),
     "kind_14": Message("certificates"),
     "limits": Message("What this check does not show"),
+    "limit_readings": Message(
+        "Whether the readings are what the meters measured. It shows only who vouches for them."
+    ),
     "limit_account": Message(
         "Whether the account that you pay to is right: compare it with the one on earlier invoices."
     ),
@@ -193,6 +212,10 @@ TEXTS = {
         "Certificates, fees and penalties are {here} on the document, and {there} in the records.",
         here="{here}",
         there="{there}",
+    ),
+    "other-readings.title": Message("This document claims more than its proof shows"),
+    "other-readings.text": Message(
+        "The records in this file do not bear out what it says about who confirmed the readings."
     ),
     "other-total.title": Message("The total of this document is wrong"),
     "other-total.text": Message("Its lines add up to another amount."),

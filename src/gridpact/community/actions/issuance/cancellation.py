@@ -92,6 +92,7 @@ def draft_cancellation(office: Office, document: Document, number: str, today: d
         carried_forward=UNSET,
         earlier_cents=UNSET,
         correction_reasons=UNSET,
+        readings=UNSET,
         notes=(),
         issued=today,
         due=today,

@@ -13,6 +13,7 @@ from gridpact.community.actions.issuance.correction_notes import explain_correct
 from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.actions.issuance.period_facts import finalize_fees, plan_facts
+from gridpact.community.actions.issuance.readings_claims import claim_for_drafts
 from gridpact.community.actions.issuance.receivables import add_accounts
 from gridpact.community.actions.issuance.replacements import draft_replacements
 from gridpact.community.actions.issuance.totals import require_explained_totals
@@ -38,6 +39,7 @@ from gridpact.community.periods.issue_log import (
     require_issued,
 )
 from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.provenance import read_entries
 from gridpact.community.periods.tax_checks import add_tax_notes
 from gridpact.community.readings.gaps import silent_days, waiting_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
@@ -295,11 +297,8 @@ def draft_bills(
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     obsolete = {person.id: index.list_obsolete_bills(person.id, period) for person in people}
     misplaced = {person.id: index.find_misplaced(person.id, period) for person in people}
-    keys = [
-        bill_key(member, name)
-        for member in obsolete
-        for name in (period, *obsolete[member], *misplaced[member])
-    ]
+    bills = [(m, name) for m in obsolete for name in (period, *obsolete[m], *misplaced[m])]
+    keys = [*(bill_key(*bill) for bill in bills), *read_entries(office, {n for _, n in bills})]
     proofs = dict(zip(keys, map(msgspec.json.encode, office.cache.prove(store, keys)), strict=True))
     last = store.last_filled()
     code = code_of(last[1]) if last else ""
@@ -321,8 +320,9 @@ def draft_bills(
         except InputError as error:
             problems += error.problems
             continue
+        names = [period, *(name for name in sources if sources[name])]
         sequence, documents = numbering.next_sequence, []
-        for document in unnumbered:
+        for document in claim_for_drafts(office, index, member, names, unnumbered):
             number = numbering.take_number()
             documents.append(
                 dataclasses.replace(
@@ -332,7 +332,11 @@ def draft_bills(
         # A bill is closed even without documents, as all its lines may be on another period's.
         marks_period = needs_empty_bills and account_key(member) in office.entries
         if documents or obsolete[member] or own_key in office.entries or marks_period:
-            source_proofs = [proofs[bill_key(member, name)] for name in sources if sources[name]]
+            further = [
+                *(bill_key(member, name) for name in names[1:]),
+                *read_entries(office, names),
+            ]
+            source_proofs = [proofs[key] for key in further]
             yield ClosedBill(
                 member, sequence, documents, proofs[own_key], "", moved, deferred, source_proofs
             )

@@ -63,9 +63,10 @@ class Sources:
         for pdf in self.pdfs:
             if pdf.member_number == draft.member.id and pdf.earlier_cents:
                 amounts |= {pdf.earlier_cents, -pdf.earlier_cents}
+        claims = {draft.readings, UNSET}  # Earlier versions did not say who confirmed the readings.
         candidates = (
-            replace(form, earlier_cents=cents, layout=layout)
-            for form, cents, layout in product(forms, amounts, {draft.layout, UNSET})
+            replace(form, earlier_cents=cents, layout=layout, readings=claim)
+            for form, cents, layout, claim in product(forms, amounts, {draft.layout, UNSET}, claims)
         )
         for candidate in (item for item in candidates if total_nano(item) == entry.total_nano):
             form = msgspec.json.encode(replace(candidate, check_code="?"))

@@ -7,6 +7,7 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.actions.issuance.readings_claims import claim_for_replacement
 from gridpact.community.bill_items import get_purpose
 from gridpact.community.contracts.seller_invoices import SellerInvoices
 from gridpact.community.database.invoices import ClosedBill
@@ -93,6 +94,10 @@ def _draft(
             drafts = documents_of(
                 office, people[member], period, invoiced + moved, issue_date, rows, cancelled
             )
+            drafts = [
+                claim_for_replacement(office, index, bill, draft, invoiced + moved)
+                for draft in drafts
+            ]
         numbering = get_numbering(seller)
         sign = 1 if old.kind == "invoice" else -1
         paid_cents, sent_cents = paid_and_sent(office, old.reference)

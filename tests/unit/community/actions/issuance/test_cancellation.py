@@ -126,9 +126,10 @@ def test_a_new_document_has_corrections_that_the_next_ones_then_lack(office: Off
         assert told.splitlines()[1:] == [
             f"{new.number} of Ada Moser, which replaces {cancelled}:",
             "  energy 24.00 = 24.00 EUR, as on the document",
-            "proved by the ledger, for its member m1 in 2026-11:",
+            "the ledger has these amounts, for its member m1 in 2026-11:",
             "  energy 28.80",
             "  not in this proof, as it was corrected later: energy -4.80",
+            "nobody but the office vouches for the readings",
         ]
     days = [date(2026, 12, 1) + timedelta(days=n) for n in range(31)]
     take(office, *(day_file(office.folder.parent, day) for day in days))

@@ -4,6 +4,7 @@ import { bytesOf, same } from "./bytes.js";
 import { documentOf } from "./document.js";
 import { attachedFiles } from "./pdf.js";
 import { billOf, currencyOf, provedEntry, readProof } from "./proof.js";
+import { PROVENANCE, provenanceOf } from "./readings.js";
 import { must } from "./refusal.js";
 
 const CODE_LETTERS = 32, GROUP = 4;
@@ -24,13 +25,14 @@ function requireCode(code, isPage, typed) {
     `'${typed}' is not 64 hexadecimal digits${more}`, { letters: code.length });
 }
 
-/** The invoice in a PDF, its proof, and the proofs of other bills whose lines are on it. */
+/** The invoice in a PDF, its proof, and the proofs of source bills and provenance entries. */
 async function inPage(data) {
-  const isWanted = (name) => name === "factur-x.xml" || /\.(proof|source-bill|contract)\.json$/.test(name);
+  const isWanted = (name) =>
+    name === "factur-x.xml" || /\.(proof|source-bill|provenance|contract)\.json$/.test(name);
   const files = await attachedFiles(data, isWanted);
   const [xml] = files.filter(([name]) => name === "factur-x.xml");
   const [proof] = files.filter(([name]) => name.endsWith(".proof.json"));
-  const sources = files.filter(([name]) => name.endsWith(".source-bill.json"));
+  const sources = files.filter(([name]) => /\.(source-bill|provenance)\.json$/.test(name));
   must(!files.some(([name]) => name.endsWith(".contract.json")) || xml, "supply-contract",
     "checks the signatures of this contract");
   must(xml && proof, "no-proof",
@@ -59,14 +61,17 @@ export async function check(data, typed) {
   const entry = await provedEntry(read);
   const currency = await currencyOf(read);
   const bill = await billOf(entry);
-  const others = [];
+  const others = [], entries = new Map();
   for (const source of sources) {
     const other = await readProof(source);
     must(other.hash === read.hash, "forged",
       `the proof is for the block hash ${other.hash}, not for the given root ${read.hash}`);
-    others.push(await billOf(await provedEntry(other)));
+    const further = await provedEntry(other);
+    const isProvenance = further.key.startsWith(PROVENANCE) && further.value;
+    if (isProvenance) entries.set(further.key, provenanceOf(further));
+    else others.push(await billOf(further));
   }
-  const document = xml && documentOf(xml, bill, currency, others);
+  const document = xml && documentOf(xml, bill, currency, others, entries);
   const { hash, record } = read;
   return { ...bill, document, currency, key: entry.key, hash, height: record.height };
 }

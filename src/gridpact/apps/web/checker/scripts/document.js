@@ -1,5 +1,6 @@
 // What a document says, next to what its proof has: `gridpact.apps.cli.proofs.invoice_text` in a browser.
 
+import { checkNote, rateDays } from "./readings.js";
 import { must } from "./refusal.js";
 
 const INVOICES = ["380", "381"], CANCELLATIONS = ["381", "261"];
@@ -104,10 +105,11 @@ function unprovedWh(rows, lines, firstDay) {
  * @param proved what `billOf` returned
  * @param {string} ledgerCurrency empty if the proof does not include the genesis file
  * @param sources proved bills of a former period length that hold days of the document
+ * @param {Map} entries the days of the proved provenance entries, by their keys
  * @returns its facts; `parts` as the document has them, `proved` as the ledger has them, and
  *   `open`: what of `proved` is not as in `parts`; `lines`: those of the bill that it is about
  */
-export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
+export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entries = new Map()) {
   const tree = parsed(xml);
   const type = say(tree, "ExchangedDocument/TypeCode");
   const number = say(tree, "ExchangedDocument/ID");
@@ -142,9 +144,10 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
   const lastDay = say(tree, `${period}/EndDateTime/DateTimeString`);
   const rowDays = rows.map((row) => say(row, "BillingSpecifiedPeriod/DateTimeString"));
   const lastMonth = [lastDay || "999912", firstDay, ...rowDays].sort().pop().slice(0, 6);
-  const lines = [...bills.values()].flatMap((bill) => bill.lines.filter((line) =>
+  const linesOf = (bill) => bill.lines.filter((line) =>
     purposeOf(line) === purpose && dayOf(line).slice(0, 6) <= lastMonth
-      && (beginning(bill.period) >= firstDay || dayOf(line) >= firstDay)));
+      && (beginning(bill.period) >= firstDay || dayOf(line) >= firstDay));
+  const lines = [...bills.values()].flatMap(linesOf);
   for (const line of lines) {
     const part = partOf(ENERGY_KINDS.includes(line.kind), dayOf(line) < firstDay);
     shown[part] += isInvoice ? -line.amount : line.amount;
@@ -167,11 +170,18 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
   const openWh = seller ? unprovedWh(rows, lines, firstDay) : 0n;
   must(!openWh || old, "other-quantity",
     `the energy on ${number} differs by ${openWh} Wh from the ledger`);
+  const billed = [...bills.values()].flatMap((bill) =>
+    linesOf(bill).map((line) => [bill.period, dayOf(line)]));
+  const readings = rateDays(billed, entries, proved.period);
+  for (const note of tree.getElementsByTagNameNS("*", "IncludedNote")) {
+    if (say(note, "SubjectCode") === "AAI") checkNote(say(note, "Content"), readings, number, old);
+  }
   return {
     number, isInvoice, purpose, old, firstDay, total, parts, proved: shown, open, lines, currency,
     name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),
     cancels: CANCELLATIONS.includes(type),
     lastDay,
     openWh,
+    readings,
   };
 }

@@ -48,14 +48,28 @@ function ofDocument(found) {
     element("p", { className: "due" }, say(kind, paper), element("strong", {}, total)),
     element("p", {}, `${paper.name} · ${days(paper.firstDay, paper.lastDay)}`),
     element("p", { className: "note" }, say("compare", { total, name: paper.name })),
+    element("h2", {}, say("who_vouches")),
+    ...readingsTexts(paper.readings).map((text) => element("p", { className: "readings" }, text)),
     element("h2", {}, say("how")),
     sumTable(paper, total),
     lineTable(paper.lines, paper.isInvoice ? -1n : 1n, paper.currency,
       (line) => shortDay(Number(line.start))),
-    folded(say("limits"), element("ul", {}, ...["account", "rates"].map((limit) =>
+    folded(say("limits"), element("ul", {}, ...["readings", "account", "rates"].map((limit) =>
       element("li", {}, say(`limit_${limit}`))))),
     forExperts(found, [[say("member"), whose]]),
   ];
+}
+
+/** Say who vouches for the readings, as far as the proof shows it. */
+function readingsTexts({ confirmed, released, unconfirmed, witnesses, releasers }) {
+  const names = witnesses.join(", ");
+  if (!confirmed && !released) return [say("readings_office")];
+  if (!released && !unconfirmed) return [say("readings_witness", { names })];
+  return [
+    confirmed && say("days_confirmed", { names, count: confirmed }),
+    released && say("days_released", { names: releasers.join(", "), count: released }),
+    unconfirmed && say("days_unconfirmed", { count: unconfirmed }),
+  ].filter(Boolean);
 }
 
 function sumTable({ parts, proved, open, old, currency }, total) {
