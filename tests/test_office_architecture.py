@@ -22,7 +22,7 @@ LAYERS = (
     "membership",
     "agents mail_password readings",
     "periods trading mailbox",
-    "payments contracts governance eda",
+    "payments contracts governance eda witness",
     "modes",
     "views",
     "actions",

@@ -7,7 +7,7 @@ The folders form layers. Each imports only from those that are listed before it:
 - Records, which are that folder with its ledger and its database: `ledger_state`, `ledger_cache`,
   `database`, `witness_rules`, `office`, `creation`, `mail_server`.
 - Rules, which are the calculations: `membership`, `readings`, `periods`, `trading`, `mailbox`,
-  `payments`, `contracts`, `governance`, `eda`.
+  `payments`, `contracts`, `governance`, `eda`, `witness`.
 - The differences between the kinds of community: `modes`.
 - Queries and changes: `views`, `actions`. The front ends may read from every layer, but change the
   records through actions.

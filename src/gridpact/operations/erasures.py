@@ -9,7 +9,7 @@ from gridpact.ledger.accounts.erasures import ERASURE_LEAF, ErasureRequest, Name
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.node.membership.layout import LEDGER
+from gridpact.node.membership.layout import LEDGER, WITNESS
 from gridpact.node.privacy.eraser import RETRY_S, read_erased
 from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
 from gridpact.operations.view import LedgerView
@@ -35,7 +35,9 @@ def confirm_erasures(folder: Path, context: Context) -> Iterator[Step]:
     for member, request in read_requests(view).items():
         if context.party not in list_outstanding(view, request):
             continue
-        if member in read_erased(folder / LEDGER):
+        # A witness also has the grid operator's values, which its own duty erases.
+        stores = [LEDGER, WITNESS] if (folder / WITNESS).is_dir() else [LEDGER]
+        if all(member in read_erased(folder / name) for name in stores):
             what = f"confirm an erasure: {member}"
             yield Request(Kind.CONFIRM_ERASURE, NameErasure(member), what=what)
         else:

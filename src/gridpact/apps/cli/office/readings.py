@@ -39,16 +39,28 @@ def import_(
     It first shows each member's energy beside the usual amount, and on a terminal asks about
     outliers. The same file twice changes nothing. A corrected file changes the days that differ.
 
+    In the witness's folder, it stores the files' values for the comparison with the ledger.
+
     Example: `gridpact community import sonnfeld 2026-11-03.csv`
     """
     from gridpact.apps.cli.office.amounts import print_amounts
     from gridpact.apps.cli.simulation.init import profile_keys
     from gridpact.community.actions.readings import ImportReadings
     from gridpact.community.modes.lookup import get_mode
-    from gridpact.community.office import command_line
+    from gridpact.community.office import KEY, SETTINGS, command_line
+    from gridpact.core.errors import InputError, Problem
     from gridpact.core.text.amounts import counted, energy_text
+    from gridpact.node.duty_key import DUTY_KEY
 
     output = JsonOutput(command, as_json)
+    if (folder / DUTY_KEY).is_file() and not any((folder / n).exists() for n in (SETTINGS, KEY)):
+        from gridpact.apps.cli.office.witness import import_for_witness
+
+        if estimate:
+            raise InputError([Problem("--estimate", "a witness estimates nothing; leave it out")])
+        keys = profile_keys(settings or [])
+        import_for_witness(folder, files, keys, output, dry_run=dry_run, strict=strict)
+        return
     runner = Runner(command, folder, passphrase_file, strict=strict)
     office, today = runner.office, runner.session.today
     action, planned = read_with_questions(

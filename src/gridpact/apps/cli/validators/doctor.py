@@ -38,6 +38,7 @@ def doctor(
     Example: `gridpact validator doctor sonnfeld`
     """
     from gridpact.node.health.conditions import acknowledge_bookings
+    from gridpact.node.membership.layout import WITNESS
     from gridpact.operations.doctor.diagnosis import diagnose
 
     if acknowledge is not None:
@@ -45,6 +46,11 @@ def doctor(
     areas = diagnose(folder)
     if anchors := _check_anchors(folder):
         areas["parent chain"] = anchors
+    if (folder / WITNESS).is_dir():  # Other validators may lack the office's packages.
+        from gridpact.community.witness.diagnosis import check_witness
+
+        if witness := check_witness(folder):
+            areas["witness"] = witness
     levels = Counter(finding.level for findings in areas.values() for finding in findings)
     if as_json:
         rows = [{"area": area, **item._asdict()} for area, items in areas.items() for item in items]

@@ -18,6 +18,7 @@ from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line, node_command
 from gridpact.community.restore import MARK
 from gridpact.community.settings import read_settings
+from gridpact.community.witness.duty import WitnessRoster
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.energy.tables.calendar import parse_zone
@@ -90,7 +91,8 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
             raise InputError(list(failure.problems))  # Monitoring shows it as overdue work.
         return node_key.list_agents(view)
 
-    service = NodeService(folder, *([list_agents] if is_validator or has_office else []))
+    agents = [list_agents] if is_validator or has_office else []
+    service = NodeService(folder, *agents, *([WitnessRoster(folder)] if is_validator else []))
     with follow_ledger(folder), follow_target(folder):
         if is_validator:
             with service.in_background(), follow_records(folder, node_key.refresh):

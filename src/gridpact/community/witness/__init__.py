@@ -1,0 +1,1 @@
+"""The witness: a partner's validator that confirms the readings from files of its own."""
