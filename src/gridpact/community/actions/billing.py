@@ -47,7 +47,7 @@ from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
 from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.trading.market_days import project_billing
-from gridpact.community.trading.unconfirmed_days import check_billed_days
+from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
 from gridpact.community.views.checks import check_drafts
 from gridpact.community.views.office_copy import check_copied, read_status, require_copied
 from gridpact.community.views.questions import apply_answers, check_questions
@@ -103,7 +103,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         ]
         if bills or not read_bills(office, self.period):  # Otherwise it only writes missing files.
             findings += check_questions(office, self.period)
-            findings += check_billed_days(office)
+            findings += [*check_billed_days(office), *check_released_days(office, self.period)]
         if has_limit(office):
             billed, _ = project_billing(office, get_mode(office).plan_day_billing())
             tasks = plan_issue(billed, self.period, bills)

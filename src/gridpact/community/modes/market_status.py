@@ -15,9 +15,9 @@ from gridpact.community.office import LEDGER, MARKET, node_command
 from gridpact.community.payments.approval_summaries import read_requests
 from gridpact.community.trading.unconfirmed_days import (
     check_billed_days,
-    describe_unconfirmed,
     list_unconfirmed_days,
 )
+from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
 from gridpact.core.text.amounts import counted
 from gridpact.ledger.oversight.types import list_notices
 from gridpact.ledger.rules.seats import get_seats

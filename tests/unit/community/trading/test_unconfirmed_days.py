@@ -192,7 +192,7 @@ def test_the_server_bills_a_correction_once_it_is_confirmed(invoiced):
     assert not invoiced.open().entries.is_unsettled(day(29))
 
 
-def test_close_warns_of_a_difference_on_a_billed_day_until_it_is_released(invoiced):
+def test_close_warns_of_a_difference_on_a_billed_day(invoiced):
     def list_codes():
         plan = ClosePeriod("2026-12").plan(invoiced.open(), date(2027, 1, 3))
         return {finding.code for finding in plan.findings}
@@ -201,4 +201,6 @@ def test_close_warns_of_a_difference_on_a_billed_day_until_it_is_released(invoic
     assert "billed_readings_differ" in list_codes()
     assert f"Ada Moser ({ADA})" in run("community", "status", invoiced.office)
     invoiced.release(29)
-    assert "billed_readings_differ" not in list_codes()
+    assert {code for code in list_codes() if code.endswith("_differ")} == {
+        "released_readings_differ"
+    }

@@ -13,7 +13,8 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.readings.quality import describe_preliminary
 from gridpact.community.trading.market_days import explain_open_days
-from gridpact.community.trading.unconfirmed_days import describe_unconfirmed, list_unconfirmed_days
+from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days
+from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
 from gridpact.community.views.periods import State, list_open_days
 from gridpact.core.text.translation import Message
 

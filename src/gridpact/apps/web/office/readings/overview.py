@@ -25,9 +25,9 @@ from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.readings.settlement import awaits_files
 from gridpact.community.trading.unconfirmed_days import (
     check_billed_days,
-    describe_unconfirmed,
     list_unconfirmed_days,
 )
+from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
 from gridpact.community.views.completeness import Meter, find_first_day
 from gridpact.core.text.translation import DayRange
 

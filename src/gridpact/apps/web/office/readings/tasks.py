@@ -13,9 +13,9 @@ from gridpact.community.readings.settlement import awaits_files
 from gridpact.community.readings.silent_plants import check_plants
 from gridpact.community.trading.unconfirmed_days import (
     check_billed_days,
-    describe_unconfirmed,
     list_unconfirmed_days,
 )
+from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
 from gridpact.community.views.completeness import assess_days, find_first_day
 from gridpact.community.views.eda import check_points
 from gridpact.core.text.translation import Message
