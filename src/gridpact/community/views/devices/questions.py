@@ -14,7 +14,7 @@ from gridpact.community.views.devices.comparison import (
     Direction,
     compare_devices,
 )
-from gridpact.core.text.translation import Energy, Message, join_messages
+from gridpact.core.text.translation import DayRange, Energy, Message, join_messages
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -62,13 +62,11 @@ def describe_differences(days: Sequence[ComparedDay]) -> list[Message]:
         is_import = group[0].direction is Direction.IMPORT
         sentences.append(
             Message(
-                "{quantity} on {first}: {billed} in the billed readings, {measured} by the reader.",
-                "{quantity} on {count} days from {first} to {last}: {billed} in the billed "
-                "readings, {measured} by the reader.",
+                "{quantity} on {count} day ({days}): {billed} billed, {measured} by the reader.",
+                "{quantity} on {count} days ({days}): {billed} billed, {measured} by the reader.",
                 count=len(group),
                 quantity=Message("Consumption") if is_import else Message("Feed-in"),
-                first=group[0].day,
-                last=group[-1].day,
+                days=DayRange(group[0].day, group[-1].day),
                 billed=Energy(sum(day.billed_wh for day in group)),
                 measured=Energy(sum(day.device_wh for day in group)),
             )
