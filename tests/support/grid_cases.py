@@ -44,9 +44,9 @@ GRID_VALUES = (
 )
 
 
-def build_genesis():
+def build_genesis(parties=()):
     """Return the genesis of a real market with a grid model and three validators."""
-    genesis = genesis_with(SimulatedKeys(7), parties=[(GRID_OPERATOR, Role.GRID_COMPANY)])
+    genesis = genesis_with(SimulatedKeys(7), parties=[(GRID_OPERATOR, Role.GRID_COMPANY), *parties])
     markets = [book_market(MARKET, LENGTH_S)]
     return with_terms(replace(genesis, network="csv:grid", markets=markets), TERMS)
 

@@ -24,6 +24,7 @@ from tests.support import (
     grid_cases,
     lifecycle_cases,
     limit_cases,
+    oversight_cases,
     parent_cases,
     participation_cases,
     path_cases,
@@ -782,6 +783,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     *((kind.name.lower(), rows(row(kind))) for kind, rows in goods_cases.ROWS.items()),
     ("advance_cycle", allowance_cases.list_advance_rows(row(Kind.ADVANCE_CYCLE), AUDITOR)),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in parent_cases.ROWS.items()),
+    *((kind.name.lower(), rows(row(kind))) for kind, rows in oversight_cases.ROWS.items()),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
@@ -795,6 +797,7 @@ WORLDS |= dict.fromkeys(("rotate_seat_key", "confirm_election"), governance_case
 WORLDS |= dict.fromkeys(("suspend_key", "back_validator", "advance_cycle"), lifecycle_cases.world)
 WORLDS |= {kind.name.lower(): goods_cases.world for kind in goods_cases.ROWS}
 WORLDS |= {kind.name.lower(): parent_cases.world for kind in parent_cases.ROWS}
+WORLDS |= {kind.name.lower(): oversight_cases.world for kind in oversight_cases.ROWS}
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 
@@ -849,6 +852,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession
     elsewhere.add(Verdict.APPROVAL_MISSING)  # tests/unit/ledger/limits
     elsewhere.add(Verdict.TOO_MANY_ANCHORS)  # anchoring/test_communities.py
+    elsewhere.add(Verdict.READINGS_UNCONFIRMED)  # tests/unit/ledger/oversight
     elsewhere.add(Verdict.SUPPLY_LIMIT)  # tests/unit/ledger/supply
     elsewhere |= {Verdict.DUTY_KEY_FORBIDDEN, Verdict.NOT_DERIVED}  # test_duty_keys.py
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere

@@ -37,6 +37,7 @@ from tests.support.ledger_harness import (
 )
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.limit_cases import LIMIT_BODIES
+from tests.support.oversight_cases import OVERSIGHT_BODIES
 from tests.support.parent_cases import PARENT_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
@@ -190,6 +191,12 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.DECLARE_FEES: {Role.OPERATOR},
     Kind.REQUEST_APPROVAL: {Role.OPERATOR},
     Kind.DECIDE_APPROVAL: {Role.OPERATOR, Role.VALIDATOR},
+    Kind.PROPOSE_OVERSIGHT: set(Role),  # a seat
+    Kind.DECLARE_VAT: {Role.OPERATOR},
+    Kind.WITNESS_KEY: {Role.OPERATOR},
+    Kind.CONFIRM_READINGS: {Role.VALIDATOR},
+    Kind.RELEASE_READINGS: {Role.VALIDATOR},
+    Kind.ACKNOWLEDGE_NOTICES: {Role.VALIDATOR},
 }
 """Permitted roles according to docs/reference/transactions.md."""
 ORDER = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
@@ -201,7 +208,7 @@ WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | C
 WRITTEN |= GRID_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
 WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES | ELECTION_BODIES
-WRITTEN |= PARENT_BODIES
+WRITTEN |= PARENT_BODIES | OVERSIGHT_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),
@@ -303,7 +310,7 @@ def test_a_kind_is_open_to_its_roles_and_to_no_other(kind: Kind) -> None:
 def test_one_of_several_roles_is_enough(kind: Kind) -> None:
     bench = one_party_per_role()
     sender = name_of(Role.MEMBER)
-    for role in Role:
+    for role in ~Role.WITNESS:  # Only a genesis file has that mark.
         bench.accept(bench.grant(sender, role))
     bench.open(first_s=SLOT + 900)
     assert bench.told(WRITERS[kind](bench, sender)) != [Verdict.ROLE_MISSING]

@@ -32,13 +32,15 @@ BOTTLENECK = LIMITS.bottlenecks[0]
 class GridBench(TimedBench, RealBench):
     """A market with grid limits, whose first day of four slots is due to open."""
 
-    def __init__(self, *, enabled=1, priced_s=OPENING_S):
+    def __init__(self, *, enabled=1, priced_s=OPENING_S, rules=None, parties=()):
         self.members, self.slots, self.now_s = ("ann", "bob"), 4, priced_s
         self.lines, self.versions = {}, dict.fromkeys(self.members, 0)
         self.terms = replace(TERMS, own_supplier=1, readings=ReadingSource.METERING_OPERATOR)
         self.market = book_market(MARKET, LENGTH_S, orders_per_slot=4)
-        genesis = with_one_seat(build_genesis())
-        Bench.__init__(self, replace(genesis, terms=[self.terms], markets=[self.market]))
+        genesis = with_one_seat(build_genesis(parties))
+        Bench.__init__(
+            self, replace(genesis, terms=[self.terms], markets=[self.market]), rules=rules
+        )
         self.accept(declare(self, enabled=enabled))
         for name in self.members:
             self.accept(

@@ -38,6 +38,7 @@ from gridpact.ledger.limits.types import (
     get_requests,
 )
 from gridpact.ledger.policy.office import Deputy, FeeBasis, FeeRate, FeeTable, MemberFee
+from gridpact.ledger.policy.oversight import DeclareVat, VatRate, VatTable
 from gridpact.ledger.rules.keys import claim_key
 from gridpact.ledger.rules.transactions import Barrier, CloseAccount, Deposit, Kind, MoneyPayload
 from gridpact.ledger.settlement import NO_BILL
@@ -106,9 +107,14 @@ def pay(check, *amounts):
     return not any(check.book_transfer("ann", amount * UNIT) for amount in amounts)
 
 
-@pytest.fixture
-def ledger():
-    return Ledger()
+@pytest.fixture(params=[7, 8])
+def ledger(request):
+    """A ledger that allows 27 % of VAT: always under rules 7, and by its status under rules 8."""
+    ledger = Ledger(rules=request.param)
+    if request.param == 8:
+        table = VatTable([VatRate("", "standard", 270)])
+        ledger.accept(ledger.write(OPERATOR, Kind.DECLARE_VAT, DeclareVat(table)))
+    return ledger
 
 
 def test_split_bookings_count_together_for_thirty_days(ledger):
@@ -298,7 +304,7 @@ AMOUNTS = st.sampled_from([1, 100, 250, 1000, 1270, 2000]).flatmap(
     lambda size: st.sampled_from([size, -size])
 )
 STEPS = st.tuples(st.booleans(), st.lists(AMOUNTS, min_size=1, max_size=2))
-SHARED = Ledger()
+SHARED = Ledger(rules=7)
 
 
 @settings(max_examples=150, deadline=None)

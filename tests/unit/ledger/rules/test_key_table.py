@@ -2,6 +2,7 @@
 
 import copy
 import re
+from collections import defaultdict
 from functools import cache
 from pathlib import Path
 
@@ -20,6 +21,7 @@ from tests.support.ledger_harness import (
     genesis_with,
 )
 from tests.support.lifecycle_cases import pass_barrier
+from tests.support.oversight_cases import FILE_TERMS
 from tests.support.timetables import TERMS, with_terms
 from tests.unit.ledger.app.test_roles import WRITERS
 
@@ -27,6 +29,7 @@ from gridpact.community.actions.founding import _OFFICE_ROLES
 from gridpact.core.model import AccountMode, Phase, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.application import Application
+from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.days.types import (
     Charge,
     Issued,
@@ -47,6 +50,7 @@ from gridpact.ledger.rules.transactions import (
     MoneyPayload,
     SetDayTariff,
 )
+from gridpact.ledger.rules.witness import WitnessKey
 from gridpact.node import SimulatedKeys
 from gridpact.node.duty_key import DUTY_ROLES
 
@@ -59,6 +63,8 @@ SEATS = {
 }
 COLUMNS = ([OPERATOR], ["node", "standby"], ["third"], ["ann"], ["ann.meter"])
 """The keys of each column. The harness calls the office `operator`."""
+WITNESSES = defaultdict(lambda: ("fourth",) * 2, {n: (n, "fourth") for n in ("standby", "third")})
+"""For each key, the witness if that key is the witness where it can be, and if it is not."""
 NOW_S, OPEN_S, NEXT_DAY_S = (SLOT + slots * LENGTH_S for slots in (2, 3, 4))
 LARGE_NANO = 1_000_000 * UNIT
 CONDITIONS = {Verdict.NOT_DERIVED: "checked", Verdict.APPROVAL_MISSING: "limited"}
@@ -72,26 +78,32 @@ DENIED = {
     Verdict.ANCHORER_FOREIGN,
     Verdict.UNKNOWN_KIND,
     Verdict.DUTY_KEY_FORBIDDEN,
+    Verdict.WITNESS_WRONG,
 }
 """Codes that mean that no body would help this sender."""
 
 
 class Consortium(Bench):
-    """A ledger with a founded community's roles, in the middle of a short first day."""
+    """A ledger with a founded community's roles, in the middle of a short first day.
+
+    Args:
+        witness: the validator that is the witness, if any.
+    """
 
     now_s = SLOT - 3_600
 
-    def __init__(self, rules):
+    def __init__(self, rules, witness=""):
         keys = SimulatedKeys(7)
         roles = {OPERATOR: _OFFICE_ROLES, PRICES: Role.PRICE_AUTHORITY, "auditor": Role.AUDITOR}
         roles |= {"metering": Role.AUDITOR, **SEATS}
+        roles |= {witness: SEATS[witness] | Role.WITNESS} if witness else {}
         genesis = replace(
             genesis_with(keys),
             markets=[book_market(MARKET, LENGTH_S)],
             parties=[GenesisParty(name, keys.pair(name)[0], int(r)) for name, r in roles.items()],
             validators=[Validator(name, 1) for name in SEATS],
         )
-        super().__init__(with_terms(genesis, TERMS), keys, rules)
+        super().__init__(with_terms(genesis, FILE_TERMS if witness else TERMS), keys, rules)
         self.join("ann", mode=AccountMode.POSTPAID)
         self.accept(self.register("eve", AccountMode.POSTPAID))
         terms = Membership([Participation("ann.point", 0, 2**40, 100, 0)], [], [])
@@ -143,6 +155,7 @@ VALID = {
     Kind.PHASE: lambda b, s: b.phase(Phase.CLOSED, first_s=SLOT + LENGTH_S, sender=s),
     Kind.BARRIER: lambda b, s: b.write(s, Kind.BARRIER, Barrier(b.application.phase + 1)),
     Kind.PROPOSE: lambda bench, sender: propose(bench, sender, APPOINTMENT, 0, NOW_S + 60),
+    Kind.WITNESS_KEY: _write(Kind.WITNESS_KEY, WitnessKey(SimulatedKeys(7).pair("fourth")[0], b"")),
     Kind.VOTE: lambda bench, sender: vote(bench, sender, 1),
     Kind.ENACT: lambda bench, sender: enact(bench, sender, 1, APPOINTMENT),
 } | {
@@ -158,9 +171,9 @@ VALID = {
 make_consortium = cache(Consortium)
 
 
-def send(rules, kind, sender):
+def send(rules, kind, sender, witness=""):
     """Return the result of a transaction on a fresh ledger, at the barrier if it is deferred."""
-    bench = make_consortium(rules).fork()
+    bench = make_consortium(rules, witness).fork()
     signed = (WRITERS | VALID)[kind](bench, sender)
     if isinstance(verdict := bench.application.readable(signed[0]), Verdict):
         return verdict
@@ -174,7 +187,13 @@ def send(rules, kind, sender):
 
 def classify(kind, sender):
     """Return the table's word for what a key can do with a kind."""
-    old, new = (send(rules, kind, sender) for rules in (6, 7))
+    if KINDS[kind].since == 8:
+        is_allowed = [send(8, kind, sender, name) not in DENIED for name in WITNESSES[sender]]
+        return {(0, 0): "no", (1, 0): "the witness", (0, 1): "not the witness", (1, 1): "yes"}[
+            *is_allowed
+        ]
+    old, new, latest = (send(rules, kind, sender) for rules in (6, 7, 8))
+    assert latest == new
     if kind in VALID:
         assert {old, new} <= {Verdict.ACCEPTED, *CONDITIONS, *DENIED}, (sender, old, new)
     if new in DENIED:
@@ -203,6 +222,6 @@ def test_the_table_names_every_kind_once():
 def test_each_single_key_can_do_what_the_table_says(kind):
     cells = dict(read_table())[kind]
     expected = {key: cell for keys, cell in zip(COLUMNS, cells, strict=True) for key in keys}
-    if expected["standby"] == "standby":
-        expected |= {"node": "no", "standby": "yes"}
+    if expected["standby"] == "standby":  # The standby is a partner like the other validators.
+        expected |= {"node": "no", "standby": expected["third"]}
     assert {key: classify(kind, key) for key in expected} == expected

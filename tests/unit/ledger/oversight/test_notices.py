@@ -1,0 +1,236 @@
+"""Partners are told of the office's changes that move money, and of no ordinary ones."""
+
+import pytest
+from msgspec.structs import replace
+from tests.support.governance import adopt, changes
+from tests.support.ledger_harness import DAY, MARKET, OPERATOR, SLOT, UNIT
+from tests.support.oversight_cases import (
+    BANK,
+    END_S,
+    FILE,
+    NODE,
+    SEATS,
+    TOWN,
+    VAT,
+    WitnessBench,
+)
+from tests.support.real_market import PERIOD
+from tests.support.timetables import TERMS
+
+from gridpact.core.model import Verdict
+from gridpact.ledger.days.types import (
+    Charge,
+    DocumentCount,
+    Issued,
+    IssuedDocument,
+    IssueDocuments,
+    Membership,
+    Participation,
+    PointPrice,
+    SetMembership,
+    SettleDay,
+    count_key,
+    midnight_s,
+)
+from gridpact.ledger.limits.types import PERIOD_S
+from gridpact.ledger.oversight.notices import FIRST_TABLE_S
+from gridpact.ledger.oversight.types import NoticeKind, new_points_key, notices_key
+from gridpact.ledger.policy.oversight import DeclareVat
+from gridpact.ledger.rules.transactions import Kind
+
+OK = Verdict.ACCEPTED
+BACKDATED, PRODUCER = NoticeKind.BACKDATED_MEMBERSHIP, NoticeKind.NEW_PRODUCER
+TERM = Participation("ann.point", midnight_s("2023-01-01"), midnight_s("2099-01-01"), 100, 0)
+JUNE_S, TODAY_S = midnight_s("2023-06-01"), midnight_s(DAY)
+
+
+def found(**options):
+    """Return a consortium without a witness, whose first member table is complete."""
+    bench = WitnessBench(witnesses=(), **options)
+    bench.now_s += FIRST_TABLE_S
+    return bench
+
+
+@pytest.fixture
+def bench():
+    return found()
+
+
+def summarize(bench):
+    return [(notice.kind, notice.member, notice.day) for notice in bench.list_notices()]
+
+
+def set_terms(bench, *terms, prices=()):
+    """Clear Ann's membership and set it at one barrier, as the office does."""
+    body = SetMembership(MARKET, "ann", 0)
+    for payload in (Membership([], [], []), Membership(list(terms), [], list(prices))):
+        bench.accept(bench.write(OPERATOR, Kind.MEMBERSHIP, body, payload))
+    bench.pass_barrier()
+    assert set(bench.events.values()) == {OK}
+
+
+def charge(bench, member, units):
+    number = (bench.view.get(count_key(MARKET), DocumentCount) or DocumentCount(0)).issued + 1
+    amount_nano = -units * UNIT
+    issued = Issued(number, [Charge("row", amount_nano)], [IssuedDocument(bytes(32), amount_nano)])
+    body = IssueDocuments(MARKET, member, f"p{number}", number, 0)
+    return bench.apply(Kind.ISSUE_DOCUMENTS, body, issued)
+
+
+def test_the_first_member_table_and_its_producers_raise_no_notice(bench):
+    bench.import_file(FILE)
+    assert summarize(bench) == []
+
+
+def test_the_first_member_table_may_follow_the_first_vat_status():
+    bench = found(members=())
+    bench.accept(bench.write(OPERATOR, Kind.DECLARE_VAT, DeclareVat(VAT)))
+    bench.admit(*FILE)
+    bench.import_file(FILE)
+    assert summarize(bench) == [(NoticeKind.FIRST_VAT, "", "")]
+
+
+def test_the_first_readings_end_the_first_member_table_early():
+    bench = WitnessBench()
+    bench.import_file(FILE)
+    bench.admit("hydro")
+    assert summarize(bench) == [(BACKDATED, "hydro", "2023-01-01")]
+
+
+def test_a_new_member_is_reported_once_when_it_first_feeds_in(bench):
+    bench.admit("bob", "hydro", since=DAY)
+    bench.import_file({"bob": [-100] * 4, "hydro": [0] * 4})
+    assert summarize(bench) == []
+    bench.import_file({"hydro": [0, 900, 0, 0]})
+    assert summarize(bench) == [(PRODUCER, "hydro", DAY)]
+    bench.accept(bench.acknowledge(1))
+    bench.import_file({"hydro": [900] * 4})
+    assert summarize(bench) == []
+
+
+def test_a_new_point_of_an_old_member_stays_new_until_it_feeds_in_or_leaves(bench):
+    roof, shed = (replace(TERM, meter=name, since_s=TODAY_S) for name in ("roof", "shed"))
+    set_terms(bench, TERM, roof, shed)
+    set_terms(bench, TERM, roof)
+    bench.import_file({"ann": [900] * 4}, point="roof")
+    assert summarize(bench) == [(PRODUCER, "ann", DAY)]
+    assert bench.entry(new_points_key("ann")) is None
+
+
+def test_readings_from_before_the_membership_hide_no_producer(bench):
+    yesterday = "2023-11-13"
+    bench.admit("hydro", since="2030-01-01")
+    bench.apply(Kind.MEMBERSHIP, SetMembership(MARKET, "hydro", 0), Membership([], [], []))
+    bench.import_file(FILE | {"hydro": [900] * 4}, day=yesterday)
+    bench.enrol("hydro", since=yesterday)
+    assert summarize(bench) == []
+    assert bench.apply(Kind.SETTLE_DAY, SettleDay(MARKET, yesterday, PERIOD, 1, 1, 0, 0)) == OK
+    assert summarize(bench) == [(PRODUCER, "hydro", yesterday)]
+
+
+@pytest.mark.parametrize("since", [DAY, ""], ids=["a member", "no membership"])
+def test_a_new_producer_with_a_billed_device_is_reported_when_it_is_billed(since):
+    bench = found(members=(), terms=TERMS)
+    bench.admit(*FILE)
+    bench.now_s += FIRST_TABLE_S
+    bench.admit("hydro", since=since)
+    bench.price_day()
+    bench.run_until(END_S)
+    bench.report(FILE | {"hydro": [900] * 4}, by_device=True)
+    bench.run_until(SLOT + 86_400)
+    assert bench.bill_day() == OK
+    assert summarize(bench) == [(PRODUCER, "hydro", DAY)]
+
+
+@pytest.mark.parametrize(
+    ("terms", "prices"),
+    [
+        ([replace(TERM, until_s=JUNE_S)], []),
+        ([replace(TERM, until_s=JUNE_S), replace(TERM, since_s=JUNE_S, percent=50)], []),
+        ([TERM, replace(TERM, meter="roof", since_s=JUNE_S)], []),
+        ([TERM], [PointPrice("ann.point", JUNE_S, TODAY_S, 250_000)]),
+    ],
+    ids=["its end", "a factor", "a point", "a price"],
+)
+def test_a_backdated_change_is_reported_with_its_first_day(bench, terms, prices):
+    set_terms(bench, *terms, prices=prices)
+    assert summarize(bench) == [(BACKDATED, "ann", "2023-06-01")]
+    before = bench.list_notices()
+    set_terms(bench, *terms, prices=prices)
+    assert bench.list_notices() == before
+
+
+def test_changes_from_yesterday_on_and_equal_terms_raise_no_notice(bench):
+    set_terms(bench, replace(TERM, until_s=JUNE_S), replace(TERM, since_s=JUNE_S))
+    set_terms(bench, replace(TERM, until_s=midnight_s("2023-11-13")))
+    assert summarize(bench) == []
+
+
+def test_undoing_a_change_keeps_its_notice_and_needs_a_new_acknowledgement(bench):
+    set_terms(bench, replace(TERM, until_s=JUNE_S))
+    set_terms(bench, TERM)
+    assert summarize(bench) == [(BACKDATED, "ann", "2023-06-01")]
+    (notice,) = bench.list_notices()
+    bench.refuse(bench.acknowledge(*range(1, notice.number)), Verdict.APPROVAL_UNKNOWN)
+
+
+def test_manual_rows_are_unusual_above_a_fifth_of_the_limit_for_one_member(bench):
+    assert [charge(bench, "ann", 30), charge(bench, "ann", 20), charge(bench, "sun", 50)] == [
+        OK
+    ] * 3
+    assert summarize(bench) == []
+    assert charge(bench, "ann", 500) == Verdict.APPROVAL_MISSING
+    assert summarize(bench) == []
+    charge(bench, "ann", -1), charge(bench, "ann", 4)
+    (notice,) = bench.list_notices()
+    assert (notice.kind, notice.member, notice.amount_nano) == (
+        NoticeKind.MANUAL_ROWS,
+        "ann",
+        5 * UNIT,
+    )
+
+
+@pytest.mark.parametrize(("later_s", "members"), [(PERIOD_S - 1, ["m5"]), (PERIOD_S, [])])
+def test_small_manual_rows_of_many_members_add_up_for_thirty_days(later_s, members):
+    *others, last = names = tuple(f"m{number}" for number in range(6))
+    bench = found(members=names)
+    assert {charge(bench, name, 50) for name in others} == {OK}
+    bench.now_s += later_s
+    charge(bench, last, 1)
+    assert [notice.member for notice in bench.list_notices()] == members
+
+
+def test_only_a_partner_acknowledges_and_only_the_named_notices(bench):
+    bench.admit("bob", "cyd")
+    bench.refuse(bench.acknowledge(1, sender=OPERATOR), Verdict.ROLE_MISSING)
+    bench.refuse(bench.acknowledge(1, sender=NODE), Verdict.APPROVER_WRONG)
+    bench.accept(bench.acknowledge(1, 7))
+    bench.refuse(bench.acknowledge(1, sender=BANK), Verdict.APPROVAL_UNKNOWN)
+    assert [notice.member for notice in bench.list_notices()] == ["cyd"]
+
+
+def test_a_notice_takes_two_partners_once_the_office_s_node_has_left():
+    bench = found(engine="pbft", names=(*SEATS, "fifth"))
+    adopt(bench, changes(remove=[NODE]), bench.now_s)
+    bench.admit("bob")
+    bench.accept(bench.acknowledge(1), bench.acknowledge(1))
+    assert bench.list_notices()[0].acknowledged_by == [TOWN]
+    bench.accept(bench.acknowledge(1, sender=BANK))
+    assert summarize(bench) == []
+
+
+@pytest.mark.parametrize("options", [{"rules": 7}, {"names": [NODE]}], ids=["rules 7", "alone"])
+def test_older_rules_and_a_single_validator_store_no_notices(options):
+    bench = found(**options)
+    bench.admit("hydro")
+    bench.import_file({"hydro": [900] * 4})
+    assert charge(bench, "ann", 200) == OK
+    assert (bench.entry(notices_key(MARKET)), bench.entry(new_points_key("hydro"))) == (None, None)
+
+
+def test_an_upgraded_ledger_has_no_second_first_member_table():
+    bench = found(rules=7)
+    adopt(bench, changes(rules=8), bench.now_s)
+    bench.import_file(FILE)
+    bench.admit("hydro")
+    assert summarize(bench) == [(BACKDATED, "hydro", "2023-01-01")]
