@@ -58,29 +58,30 @@ def summarize_notices(view: LedgerView) -> list[NoticeSummary]:
 
 
 def _describe(view: LedgerView, notice: Notice) -> Message:
+    member = notice.member or Message("an erased member", context="after of or for")
     match notice.kind:
         case NoticeKind.NEW_PRODUCER:
             return Message(
-                "A new metering point of {member} feeds in from {day}",
-                member=notice.member,
+                "A metering point of {member} feeds in for the first time on {day}",
+                member=member,
                 day=date.fromisoformat(notice.day),
             )
         case NoticeKind.BACKDATED_MEMBERSHIP if notice.day <= _NO_START:
             return Message(
                 "The membership of {member} was entered or changed for all past days",
-                member=notice.member,
+                member=member,
             )
         case NoticeKind.BACKDATED_MEMBERSHIP:
             return Message(
                 "The membership of {member} was entered or changed for the past, from {day}",
-                member=notice.member,
+                member=member,
                 day=date.fromisoformat(notice.day),
             )
         case NoticeKind.MANUAL_ROWS:
             return Message(
                 "Manual rows of {amount} for {member} are large, alone or with other members' rows",
                 amount=Money(notice.amount_nano, view.genesis.currency),
-                member=notice.member,
+                member=member,
             )
         case NoticeKind.FIRST_VAT:
             table = get_vat(view)

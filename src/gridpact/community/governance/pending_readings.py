@@ -11,14 +11,23 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 
 from gridpact.community.office import MARKET
-from gridpact.core.codec import sha256
+from gridpact.core.codec import WireType, decode, sha256
 from gridpact.core.text.translation import DayRange, Message
-from gridpact.ledger.oversight.pending import OBJECTIONS, Cause, PendingDay, list_pending_days
+from gridpact.ledger.days.checks import CHECK
+from gridpact.ledger.kernel.key_parts import parse_namespace
+from gridpact.ledger.oversight.pending import (
+    ALL_DAYS,
+    OBJECTIONS,
+    Cause,
+    PendingDay,
+    list_pending_days,
+)
+from gridpact.ledger.rules.witness import get_witness
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from gridpact.operations.view import LedgerView
+    from gridpact.operations.view import StoreView
 
 CAUSES = {
     Cause.DIFFERENT: Message("The witness's files have other values"),
@@ -151,9 +160,28 @@ def group_by_month(days: Iterable[PendingDay]) -> dict[str, PendingSpan]:
     return {month: PendingSpan(list(own)) for month, own in months}
 
 
-def select_pending_days(view: LedgerView, bounds: tuple[str, str]) -> list[PendingDay]:
+class _BulkReader:
+    """A `KeyReader` for a scan of all members' days, which a query per entry would slow down."""
+
+    def __init__(self, view: StoreView) -> None:
+        self._view, self.keys = view, view.keys
+        self._rows = {name: view.store.private_rows(name) for name in ("energy", "marks", CHECK)}
+
+    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+        if (rows := self._rows.get(parse_namespace(key))) is None:
+            return self._view.get(key, wire_type)
+        # Each is read once, and the view's cache of decoded readings would fill the memory.
+        return decode(wire_type, rows[key]) if key in rows else None
+
+
+def read_pending_days(view: StoreView, bounds: tuple[str, str] = ALL_DAYS) -> list[PendingDay]:
+    """Return the days that wait for the witness or for a release, without those nothing needs."""
+    return list_pending_days(_BulkReader(view), MARKET, within=bounds) if get_witness(view) else []
+
+
+def select_pending_days(view: StoreView, bounds: tuple[str, str]) -> list[PendingDay]:
     """Return the days between two dates that a release would cover."""
-    if needed := list_pending_days(view, MARKET, within=bounds):
+    if needed := read_pending_days(view, bounds):
         return needed
     # A day that was billed before the witness was named needs a release if its prices change. The
     # ledger cannot know that, so such days are covered when a partner asks for nothing else.

@@ -325,6 +325,11 @@ class LedgerTables:
         rows = self._select_entries("", "key BETWEEN ?1 AND ?2", first, last)
         return sorted((key, value) for key, salt, value in rows if not salt)
 
+    def private_rows(self, namespace: str) -> dict[str, bytes]:
+        """Return the undecoded live entries of a private namespace, by key."""
+        query = "SELECT key, value FROM private_state WHERE key > ?1 || '/' AND key < ?1 || '0'"
+        return dict(self.stream_rows(query, namespace))
+
     def find_transaction(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
         """Return height and receipt of a transaction that is in a block."""
         query = (

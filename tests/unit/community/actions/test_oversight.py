@@ -6,9 +6,12 @@ from contextlib import closing, contextmanager
 from datetime import date
 
 import pytest
+from tests.support.community_folder import SUN
+from tests.support.node_runs import advance, at
 from tests.support.partner_copies import TABLE
 from tests.support.site_client import connect
 from tests.support.trading_community import admit, run
+from tests.support.trading_invoices import write_day
 from tests.support.witnessed_office import THIRD, WITNESS, Witnessed, found_witnessed
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import press, words_of
@@ -20,6 +23,7 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.network.tasks import list_tasks
 from gridpact.community.actions.oversight import plan_release, release_readings
 from gridpact.community.office import LEDGER, MARKET
+from gridpact.community.witness.duty import WitnessRoster
 from gridpact.core.errors import InputError
 from gridpact.ledger.days.checks import Reason, Status
 from gridpact.ledger.oversight.pending import (
@@ -108,6 +112,16 @@ def test_a_difference_is_reported_until_a_third_validator_releases_it(net):
     assert len(shown[0]["members"]) == 2
     assert approval("approve", net.third, "2026-11").json["released"] == shown
     assert (list_causes(net), list_conditions(net)) == ({}, set())
+
+
+def test_only_the_witness_sees_its_own_value_and_the_real_metering_point(net, tmp_path):
+    advance(net.office, at(30, 1), WitnessRoster(net.witness))
+    run("community", "import", net.witness, write_day(tmp_path, 29, sun=1.25))
+    advance(net.office, at(30, 2), WitnessRoster(net.witness))
+    assert list_causes(net) == {("29", "m2"): ["different"]}
+    own, other = (run("validator", "approval", "list", path) for path in (net.witness, net.third))
+    assert re.search(rf"12\.000 kWh.*\n.*10\.000 kWh.*{SUN}", own)
+    assert SUN not in other
 
 
 def test_a_correction_does_not_end_the_alarm_once_slots_are_settled(net):
@@ -209,15 +223,15 @@ def test_a_witness_that_has_taken_the_office_over_is_reported(net):
     assert list_conditions(net) == {"witness-ineligible"}
 
 
-def test_a_silent_month_takes_few_lines_but_hides_no_difference(capsys):
+def test_a_silent_month_takes_few_lines_but_hides_no_difference(tmp_path, capsys):
     def build_member(number, cause):
         points = [PendingPoint(f"point-{number}", cause, number, 0)]
         return PendingMember(f"m{number}", b"", Status.WAITING, points, False, [])
 
     late = [build_member(number, Cause.NOT_COMPARED) for number in range(10, 1010)]
     days = [PendingDay(str(date(2026, 11, day)), late[30 - day :]) for day in range(1, 31)]
-    print_pending(days, [THIRD])
+    print_pending(tmp_path, days, [THIRD])
     assert len(capsys.readouterr().out.splitlines()) < 10
     days[14].members.extend(build_member(number, Cause.DIFFERENT) for number in range(1, 10))
-    print_pending(days, [THIRD])
+    print_pending(tmp_path, days, [THIRD])
     assert len(re.findall(r"m\d point-\d:", capsys.readouterr().out)) == 9

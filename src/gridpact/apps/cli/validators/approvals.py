@@ -37,15 +37,13 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     """
     from gridpact.apps.cli.validators.oversight import print_notices, print_pending
     from gridpact.community.governance.notice_summaries import summarize_notices
-    from gridpact.community.governance.pending_readings import encode_days
-    from gridpact.community.office import MARKET
+    from gridpact.community.governance.pending_readings import encode_days, read_pending_days
     from gridpact.community.payments.approval_summaries import (
         summarize_bookings,
         summarize_requests,
     )
     from gridpact.core.text.amounts import money_with_code
     from gridpact.ledger.oversight.confirmations import list_releasers
-    from gridpact.ledger.oversight.pending import list_pending_days
     from gridpact.ledger.rules.witness import get_witness
     from gridpact.node.candidacy import require_started
     from gridpact.node.client.submission import wait_until_current
@@ -56,7 +54,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     wait_until_current(folder / LEDGER)
     with read_ledger(folder / LEDGER) as view:
         requests, bookings = summarize_requests(view), summarize_bookings(view)
-        days, notices = list_pending_days(view, MARKET), summarize_notices(view)
+        days, notices = read_pending_days(view), summarize_notices(view)
         witness = get_witness(view)
         releasers = list_releasers(view.genesis, view) if witness else []
     if as_json:
@@ -72,7 +70,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
         )
         return
     if witness:
-        print_pending(days, releasers)
+        print_pending(folder, days, releasers)
     print_notices(notices)
     for request in requests:
         _print_request(request)

@@ -17,19 +17,21 @@ from gridpact.community.governance.pending_readings import (
     encode_days,
     group_by_month,
 )
+from gridpact.community.governance.printable import make_printable
+from gridpact.community.witness.own_readings import sum_own_readings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.amounts import counted, kwh_text
 from gridpact.ledger.oversight.pending import PendingDay
 from gridpact.node.signer.keyfile import SigningKey
 
 
-def print_pending(days: Sequence[PendingDay], releasers: Sequence[str]) -> None:
+def print_pending(folder: Path, days: Sequence[PendingDay], releasers: Sequence[str]) -> None:
     """Print the days that wait, and how they are released."""
     if not (months := group_by_month(days)):
         typer.echo("no readings wait for the witness or for a release")
         return
     for month in months.values():
-        typer.echo("\n".join(_describe_span(month)))
+        typer.echo("\n".join(_describe_span(folder, month)))
     names = " or ".join(releasers) or "a third validator"
     typer.echo(f"{names} can release a day or a month, for example with")
     typer.echo(f"  gridpact validator approval approve FOLDER {days[0].day}")
@@ -43,7 +45,7 @@ def print_notices(notices: Sequence[NoticeSummary]) -> None:
 def release(folder: Path, key: SigningKey, name: str, *, as_json: bool) -> None:
     """Show the pending readings of a day or a month, and release them."""
     span = oversight.plan_release(folder, key, name)
-    _confirm(_describe_span(span), "Let the office bill these readings?", as_json=as_json)
+    _confirm(_describe_span(folder, span), "Let the office bill these readings?", as_json=as_json)
     missing = oversight.release_readings(folder, key, span)
     if as_json:
         print_json({"requests": [], "released": encode_days(span.days), "missing": missing})
@@ -82,14 +84,18 @@ def _describe_notices(notices: Sequence[NoticeSummary]) -> Iterator[str]:
         yield f"{item.id} of {item.time:%Y-%m-%d}: {item.text}{suffix}"
 
 
-def _describe_span(span: PendingSpan) -> Iterator[str]:
+def _describe_span(folder: Path, span: PendingSpan) -> Iterator[str]:
     for run in span.split():
         state = "disputed" if run.is_disputed else "not confirmed yet"
         yield f"readings of {' to '.join(dict.fromkeys(run.bounds))}: {state}"
+        own = sum_own_readings(folder, run.days)
         for group in run.list_groups():
             yield f"  {group.reason}:"
             for row in group.shown:
                 yield f"    {row.member} {row.point}".rstrip() + f": {_describe_energy([row])}"
+                if row.point in own:
+                    name, energy_wh = own[row.point]
+                    yield f"      your files: {kwh_text(energy_wh, 3)} kWh, {make_printable(name)}"
             if rest := group.rest:
                 yield f"    {counted(len(rest), 'more metering point')}: {_describe_energy(rest)}"
         if run.is_settled:

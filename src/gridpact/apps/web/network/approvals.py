@@ -16,14 +16,12 @@ from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.actions import oversight
 from gridpact.community.actions.approvals import answer_request
 from gridpact.community.governance.notice_summaries import summarize_notices
-from gridpact.community.governance.pending_readings import group_by_month
-from gridpact.community.office import MARKET
+from gridpact.community.governance.pending_readings import group_by_month, read_pending_days
 from gridpact.community.payments.approval_summaries import summarize_bookings, summarize_requests
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.limits.approvals import list_approvers
 from gridpact.ledger.oversight.confirmations import list_releasers
-from gridpact.ledger.oversight.pending import list_pending_days
 
 PATH = "/network/approvals"
 
@@ -78,7 +76,7 @@ def _acknowledge(request: WebRequest, form: Form, name: str) -> Message:
 def _render(request: WebRequest, form: Form) -> Response[Any]:
     with get_context(request).folder.read_ledger() as view:
         requests, bookings = summarize_requests(view), summarize_bookings(view)
-        months, notices = group_by_month(list_pending_days(view, MARKET)), summarize_notices(view)
+        months, notices = group_by_month(read_pending_days(view)), summarize_notices(view)
         voter, partners = find_voter(request, view), list_approvers(view.genesis, view)
         releasers = list_releasers(view.genesis, view)
     return render(
