@@ -9,7 +9,9 @@ from msgspec.structs import replace
 from gridpact.core.model import Party, Role, SlotState, Verdict
 from gridpact.ledger.days.checks import (
     CHECK,
+    NO_CHECK,
     CheckedMember,
+    MemberCheck,
     PointDifference,
     Reason,
     Status,
@@ -19,6 +21,7 @@ from gridpact.ledger.days.checks import (
 )
 from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.trading import day_prices_key
+from gridpact.ledger.days.types import Membership, SetMembership, membership_key, midnight_s
 from gridpact.ledger.kernel import Draft, account_key, owner_of
 from gridpact.ledger.limits.approvals import count_needed_approvals, list_approvers
 from gridpact.ledger.oversight.types import (
@@ -198,6 +201,29 @@ def _note_use(draft: Draft, market: str, day: str, member: CheckedMember) -> Non
     )
     used = sorted({*check.used, b"" if is_estimate else member.digest})
     draft.put(check_key(member.member, market, day), replace(check, used=used))
+
+
+def void_restored_checks(
+    draft: Draft, body: SetMembership, before: Membership, days: Iterable[str]
+) -> None:
+    """End a member's confirmations and releases of those days that have gained a metering point.
+
+    The office could otherwise take a confirmed point out, have its energy confirmed again under
+    another id, and put it back.
+    """
+    member, market = body.participant, body.market
+    after = draft.require(membership_key(member, market), Membership)
+    for day in days if get_witness(draft) else ():
+        check = draft.get(key := check_key(member, market, day), MemberCheck)
+        if check is not None and _list_held(after, day) - _list_held(before, day):
+            draft.put(key, replace(NO_CHECK, used=check.used))
+
+
+def _list_held(membership: Membership, day: str) -> set[str]:
+    day_s = midnight_s(day)
+    return {
+        term.meter for term in membership.participations if term.since_s <= day_s < term.until_s
+    }
 
 
 def list_day_checks(draft: Draft, market: str, day: str) -> list[CheckedMember]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import date, timedelta
 
 from msgspec.structs import replace
@@ -26,11 +26,13 @@ from gridpact.ledger.days.types import (
     member_day_key,
     membership_key,
 )
+from gridpact.ledger.kernel import Draft
 from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.limits.approvals import count_needed_approvals, list_approvers
 from gridpact.ledger.limits.check import ManualRows
 from gridpact.ledger.limits.explanation import is_same_day
 from gridpact.ledger.limits.types import PERIOD_S
+from gridpact.ledger.oversight.confirmations import void_restored_checks
 from gridpact.ledger.oversight.types import (
     AcknowledgeNotices,
     NewPoints,
@@ -140,9 +142,12 @@ def apply_membership_and_notify(
     if not draft.state.group(f"membership/{market}"):
         until_s = min(claimed.time_s + FIRST_TABLE_S, INT64_MAX)
         board.store(replace(board.value, first_table_until_s=until_s))
+    before = earlier.get(membership_key(member, market), Membership) or _NO_MEMBERSHIP
+    changed_s = _find_first_change_s(before, payload)
+    if before is not _NO_MEMBERSHIP and payload.participations:
+        void_restored_checks(draft, body, before, _list_days(changed_s, claimed.time_s))
     if claimed.time_s < board.value.first_table_until_s:
         return verdict
-    before = earlier.get(membership_key(member, market), Membership) or _NO_MEMBERSHIP
     unused = earlier.get(new_points_key(member), NewPoints) or NewPoints([])
     new = sorted(_list_points(payload) - _list_points(before).difference(unused.points))
     draft.put_or_delete(new_points_key(member), NewPoints(new) if new else None)
@@ -153,10 +158,19 @@ def apply_membership_and_notify(
         board.store(replace(board.value, notices=notices))
     # Days are counted in UTC here, so yesterday may still be the community's today.
     past_s = (floor_divide(claimed.time_s, SECONDS_PER_DAY) - 1) * SECONDS_PER_DAY
-    if (changed_s := _find_first_change_s(before, payload)) < past_s:
-        days = min(floor_divide(changed_s, SECONDS_PER_DAY), _DAYS_MAX)
-        board.add(*own, (date(1970, 1, 1) + timedelta(days)).isoformat())
+    if changed_s < past_s:
+        board.add(*own, _format_day(floor_divide(changed_s, SECONDS_PER_DAY)))
     return verdict
+
+
+def _format_day(number: int) -> str:
+    return (date(1970, 1, 1) + timedelta(min(number, _DAYS_MAX))).isoformat()
+
+
+def _list_days(first_s: int, now_s: int) -> Iterator[str]:
+    """Yield the days from a time until tomorrow, which may be the community's today."""
+    first, today = (floor_divide(time_s, SECONDS_PER_DAY) for time_s in (first_s, now_s))
+    return map(_format_day, range(first, min(today + 1, _DAYS_MAX) + 1))
 
 
 def _list_points(membership: Membership) -> set[str]:
@@ -206,7 +220,21 @@ def _note_readings(
             board.store(replace(board.value, first_table_until_s=0))
         points = [point.point for point in payload.points if any(point.given_wh)]
         _note_feed_in(call, body.market, body.day, body.participant, points)
+        _note_consumers(call.draft, body, payload)
     return verdict
+
+
+def _note_consumers(draft: Draft, body: ReportDay, payload: DayEnergy | MarkedEnergy) -> None:
+    """Treat the metering points without a register for feed-in as new, should they ever feed in.
+
+    Many files state no direction, so the witness would confirm consumption that is called feed-in.
+    """
+    member, key = body.participant, new_points_key(body.participant)
+    new = draft.get(key, NewPoints) or NewPoints([])
+    names = {point.point for point in payload.points if point.taken_wh and not point.given_wh}
+    names &= _list_points(draft.require(membership_key(member, body.market), Membership))
+    if not names.issubset(new.points):
+        draft.put(key, NewPoints(sorted(names.union(new.points))))
 
 
 def note_billed_feed_in(

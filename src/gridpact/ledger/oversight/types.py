@@ -107,7 +107,7 @@ class Notices(Wire, frozen=True):
 
 
 class NewPoints(Wire, frozen=True):
-    """A member's metering points from after the first member table that have not fed in yet."""
+    """A member's metering points whose next feed-in raises a notice: new ones, and consumers."""
 
     points: list[Name]
 
