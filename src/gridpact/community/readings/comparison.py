@@ -70,7 +70,7 @@ def _compare(
     count, estimated = len(point.taken_wh or point.given_wh), set(point.estimated)
     if (expected := _replay_imports(point, values)) is None:
         return Reason.ESTIMATED if estimated.issuperset(range(count)) else Reason.NOT_IN_FILES
-    if count == summed_count:
+    if count == summed_count != len(expected.taken_wh or expected.given_wh):
         expected = add_up(expected, count)
     if point == expected:
         return Reason.ESTIMATED if estimated else None
