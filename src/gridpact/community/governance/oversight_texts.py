@@ -7,7 +7,7 @@ from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-import msgspec
+from msgspec.structs import asdict
 
 from gridpact.community.governance.printable import make_printable
 from gridpact.core.text.translation import Message, join_messages
@@ -57,7 +57,7 @@ class OversightSummary:
 
     def to_json(self) -> dict[str, object]:
         """Return the keys that `--json` adds to the policy."""
-        vat = self.vat and msgspec.to_builtins(self.vat.rates)
+        vat = self.vat and [asdict(rate) for rate in self.vat.rates]
         return {"witness": self.witness or None, "vat": vat}
 
 
