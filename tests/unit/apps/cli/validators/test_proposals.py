@@ -119,6 +119,8 @@ def test_the_validators_name_a_deputy_and_hand_it_the_office(tmp_path):
         "fees": None,
         "limit_cents": 9950,
         "deputy": {"name": "validator-2", "public_key": DEPUTY_KEY},
+        "witness": None,
+        "vat": None,
     }
     run("proposal", "new", folder, "--hand-over")
     assert "Hand the office to the deputy validator-2" in approve_by_partners(folder, 2)

@@ -10,6 +10,7 @@ import pytest
 from pypdf import PdfReader
 from tests.support import trading_invoices
 from tests.support.community_folder import TODAY, month, new_office
+from tests.support.document_rules import broken_rules
 from tests.support.restored_office import back_up, do, restore
 from tests.support.trading_community import run
 from tests.support.trading_invoices import close_december, find_pdf, list_documents
@@ -95,6 +96,7 @@ def test_an_invoice_equals_its_preview_and_proves_its_claim(consortium):
         "releasers": [THIRD],
     }
     attachments = read_attachments(path)
+    assert broken_rules(attachments[pdf.XML_NAME]) == []
     path.unlink()
     run("community", "close", folder, PERIOD)
     assert read_attachments(path) == attachments
