@@ -12,6 +12,8 @@ from litestar.exceptions import HTTPException
 if TYPE_CHECKING:
     from litestar import Request
 
+COMPARISON = "/office/reports/readings"
+"""The only route on which a cash auditor may send POST. It compares files, and stores nothing."""
 READABLE = frozenset(
     {
         "/documents/{name}",
@@ -30,6 +32,7 @@ READABLE = frozenset(
         "/office/reports/accountant/{program}/file",
         "/office/reports/accounts",
         "/office/reports/invoices",
+        COMPARISON,
         "/office/reports/sales",
         "/office/reports/sales/{seller}/{name}",
         "/office/reports/{year}/{name}",
@@ -44,6 +47,11 @@ _OFFICE = re.compile(r"/(office|record|setup)(/|$)")
 _FORM = re.compile(r"(<form\b[^>]*>).*?</form>", re.DOTALL)
 _NAVIGATION = re.compile(r"<nav\b.*?</nav>", re.DOTALL)
 _LINK = re.compile(r"(<a\b[^>]*>)(.*?)</a>", re.DOTALL)
+
+
+def is_permitted(method: str, route: str) -> bool:
+    """Return whether a cash auditor may use one of the office's routes."""
+    return route in READABLE if method == "GET" else (method, route) == ("POST", COMPARISON)
 
 
 def remove_closed_controls(page: str, request: Request[Any, Any, Any]) -> str:
@@ -61,7 +69,7 @@ def remove_closed_controls(page: str, request: Request[Any, Any, Any]) -> str:
             *_, route = request.app.asgi_router.handle_routing(path, "GET")
         except HTTPException:
             return False
-        return route in READABLE and _read_attribute(tag, "method") != "post"
+        return is_permitted(_read_attribute(tag, "method").upper() or "GET", route)
 
     def drop_link(link: re.Match[str]) -> str:
         return link[0] if is_open(link[1], "href") else ""

@@ -14,7 +14,7 @@ from litestar.exceptions import (
 )
 
 from gridpact.apps.web.accounts import Account, Role, Session
-from gridpact.apps.web.cash_audit import READABLE
+from gridpact.apps.web.cash_audit import is_permitted
 from gridpact.apps.web.second_factor import policy
 from gridpact.apps.web.words import LANGUAGES, Words, language_for
 from gridpact.community.views.finances import Finances, read_finances
@@ -146,7 +146,7 @@ def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:
         context, scope, admitted = get_context(connection), connection.scope, set(roles)
         if context.account is None:
             raise NotAuthorizedException
-        is_readable = scope.get("method") == "GET" and scope["path_template"] in READABLE
+        is_readable = is_permitted(str(scope.get("method")), scope["path_template"])
         if is_readable and Role.OPERATOR in admitted:
             admitted.add(Role.CASH_AUDITOR)
         own = _list_roles(context.account)

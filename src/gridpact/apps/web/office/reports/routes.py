@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.reports import accountant, downloads, gains, lock, year
+from gridpact.apps.web.office.reports import accountant, downloads, gains, lock, readings, year
 from gridpact.apps.web.site import Part
 from gridpact.community.modes.lookup import get_mode
 
@@ -19,6 +19,8 @@ def build_part(community: Community) -> Part:
             lock.lock_year,
             lock.unlock_year,
             gains.show_gains,
+            readings.show_upload,
+            readings.compare_upload,
             accountant.show_export,
             accountant.download_export,
             accountant.save_table,
