@@ -72,6 +72,8 @@ class Mode(ABC):
     """The word for a day whose readings are all imported."""
     has_voted_term: ClassVar[bool] = False
     """Whether the time for corrections runs from a day's delivery, and not from its invoice."""
+    has_devices_on_ledger: ClassVar[bool] = False
+    """Whether members' own devices report to the ledger, and not to the web server's file."""
 
     def __init__(self, office: Office) -> None:
         self.office = office
@@ -88,6 +90,10 @@ class Mode(ABC):
     def list_overdue_work(self, people: Sequence[Person]) -> list[OverdueWork]:
         """Return the work that a market's parties have failed to do in time."""
         return []
+
+    def bills_files(self, day: date) -> bool:
+        """Return whether a day's imported readings are billed, and not those of devices."""
+        return True
 
     # Members
 

@@ -33,6 +33,7 @@ from gridpact.community.trading.unit_limits import feeds_in, plan_rating, read_r
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import LAST_DATE
+from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.operations.duty import OverdueWork
 
 
@@ -51,6 +52,11 @@ class Trading(Mode):
     )
     imported_state = "complete"
     has_voted_term = True
+    has_devices_on_ledger = True
+
+    def bills_files(self, day: date) -> bool:
+        terms = self.office.terms.on(day.isoformat())
+        return self.office.is_shared(day) or terms.readings != ReadingSource.DEVICES
 
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
         return describe_market(self.office, people)

@@ -7,6 +7,7 @@ from enum import IntEnum
 from math import lcm
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import INTERVAL_S, MARKET
 from gridpact.community.views.devices.readings import (
     KEPT_DAYS,
@@ -19,7 +20,6 @@ from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import day_bounds
 from gridpact.ledger.days.day_files import read_day_file, sum_points
 from gridpact.ledger.days.types import WHOLE_PERCENT, Membership, membership_key, midnight_s
-from gridpact.ledger.rules.terms import ReadingSource
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -68,7 +68,7 @@ def compare_devices(office: Office, members: Collection[str]) -> dict[str, Devic
     """Compare the latest days with imported readings, for those members who have a device."""
     if not (owners := list_device_owners(office, members)) or not (days := _list_days(office)):
         return {}
-    length_s = office.market.slot_length_s if office.settings.is_trading else INTERVAL_S
+    length_s = office.market.slot_length_s if get_mode(office).has_devices_on_ledger else INTERVAL_S
     spans = {day: range(*day_bounds(day, 1, office.settings.zone)[0]) for day in days}
     comparisons = {}
     for member, measured in read_measured(office, owners, spans[days[0]].start):
@@ -79,12 +79,8 @@ def compare_devices(office: Office, members: Collection[str]) -> dict[str, Devic
 
 def _list_days(office: Office) -> list[date]:
     """Return the latest days whose imported readings are billed."""
-    days = office.entries.list_days("energy")
-    days = [day for day in days if days[-1] - day < timedelta(KEPT_DAYS)]
-    if not office.settings.is_trading:
-        return days
-    terms = office.terms
-    return [d for d in days if terms.on(d.isoformat()).readings != ReadingSource.DEVICES]
+    days, mode = office.entries.list_days("energy"), get_mode(office)
+    return [day for day in days if days[-1] - day < timedelta(KEPT_DAYS) and mode.bills_files(day)]
 
 
 def _read_points(office: Office, member: str, day: date) -> list[MarkedPoint]:

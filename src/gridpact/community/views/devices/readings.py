@@ -12,6 +12,7 @@ from collections import defaultdict
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER
 from gridpact.community.trading.connections import name_meter
 from gridpact.core.codec import decode
@@ -47,7 +48,7 @@ Measured = dict[int, tuple[int, int]]
 
 def list_device_owners(office: Office, members: Collection[str]) -> list[str]:
     """Return those members who have a device. This reads no readings, so it is quick."""
-    if not office.settings.is_trading:
+    if not get_mode(office).has_devices_on_ledger:
         owners = {row["member"] for row in _select(office.folder, "SELECT member FROM devices")}
         return [member for member in members if member in owners]
     with read_ledger(office.folder / LEDGER) as view:
@@ -59,7 +60,7 @@ def read_measured(
     office: Office, members: Collection[str], since_s: int
 ) -> Iterator[tuple[str, Measured]]:
     """Yield members with the readings that their devices have measured, at least since a time."""
-    if office.settings.is_trading:
+    if get_mode(office).has_devices_on_ledger:
         with read_ledger(office.folder / LEDGER) as view:
             by_member = _read_transactions(view.store, members, since_s)
         yield from by_member.items()

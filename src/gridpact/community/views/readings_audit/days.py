@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.comparison import compare_day, strip_rank
 from gridpact.energy.tables.calendar import day_bounds
 from gridpact.ledger.days.checks import Reason
 from gridpact.ledger.days.intervals import slot_wh
-from gridpact.ledger.rules.terms import ReadingSource
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -79,8 +79,7 @@ def _audit_open_day(
     names = {person.id: person.member.name for person in people}
     numbers = {ledger_point_id(office, h.point): h.point for p in people for h in p.member.holdings}
     billed, stored = [], {}
-    is_shared = office.is_shared(day)
-    bills_files = is_shared or office.terms.on(day.isoformat()).readings != ReadingSource.DEVICES
+    bills_files = get_mode(office).bills_files(day)
     for member, result in office.entries.summarize_day("member-day", day, dict).items():
         billed += [(member, point) for point in result.points]
         energy = energy_of(office, member, day)
@@ -88,7 +87,7 @@ def _audit_open_day(
         if bills_files and energy and result.version == energy.version:
             own = {point.point for point in result.points}
             stored |= {point.point: point for point in energy.points if point.point in own}
-    differences = compare_day(list(stored.values()), values, is_shared=is_shared)
+    differences = compare_day(list(stored.values()), values, is_shared=office.is_shared(day))
     reasons = {item.point: item.reason for item in differences}
     for member, point in billed:
         own_values = values.get(strip_rank(point.point), ())
@@ -149,7 +148,7 @@ def _list_registers(
 ) -> tuple[list[list[int]], list[list[int]]]:
     """Return the files' consumption and feed-in in the billed part of a day, without gaps."""
     length_s = billed_s = len(range(*day_bounds(day, 1, office.settings.zone)[0]))
-    if office.settings.is_trading and day.isoformat() == office.terms.terms[0].first_day:
+    if not office.is_shared(day) and day.isoformat() == office.terms.terms[0].first_day:
         # A market's first day may start after midnight.
         billed_s = min(length_s, len(totals.taken_wh) * office.market.slot_length_s)
     sides: tuple[list[list[int]], list[list[int]]] = [], []
