@@ -91,7 +91,9 @@ class _OfficeAgents:
             }
             self._public_keys = public_keys
         agents = list(self._assignments.values())
-        office = view.party(OFFICE) if find_keyless_witness(view) else None
+        # The first member table brings the key itself, and must not lose its nonce to this duty.
+        is_due = find_keyless_witness(view) and view.keys("membership/")
+        office = view.party(OFFICE) if is_due else None
         if office is not None and office.public_key == self._key.public:
             author, market = Author(OFFICE, self._key.sign), view.genesis.markets[0]
             agents.append(Assignment("witness's key", author, market, self._share_witness_key))
