@@ -25,10 +25,13 @@ from gridpact.core.codec import sha256
 from gridpact.core.model import Side, SlotOrders, Verdict
 from gridpact.lab.demo_village.founding import locate_validators
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.oversight.types import Provenance, provenance_key
 from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
+from gridpact.node.health.office_conditions import check_office
+from gridpact.node.health.stored_state import StoredState
 from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import unlock
@@ -43,6 +46,11 @@ def wait_until(condition, pause_s=0.3):
     """Poll in another thread, because the browser occupies this one's event loop."""
     with ThreadPoolExecutor(1) as pool:
         pool.submit(node_runs.wait_until, condition, pause_s).result()
+
+
+def list_conditions(home):
+    with read_ledger(home / LEDGER) as view:
+        return {condition.name for condition in check_office(home, StoredState(view.store))}
 
 
 class Demo:
@@ -127,6 +135,7 @@ def start_demo(tmp_path):
 def test_without_validators_the_demo_trades_and_ends_with_its_server(start_demo):
     demo = start_demo("--no-validators")
     assert locate_validators(demo.folder) == {}
+    assert 'data-witness=""' in httpx.get(f"{demo.address}/network", trust_env=False).text
     wait_until(demo.place_order)
     demo.server.terminate()
     demo.server.wait()
@@ -193,8 +202,26 @@ def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
     assert (f" {edited} " in verdict, "Town" in verdict) == (True, True)
     press("edit-block")  # The same button undoes the edit.
 
+    def read_wh(place):
+        return int(page.get_attribute(f"[data-{place}-wh]", f"data-{place}-wh"))
+
+    page.click("#try-reading")
+    for _ in range(2):
+        press("change-reading")
+        see("[data-outcome=objected]")
+        assert read_wh("ledger") == 2 * read_wh("file") > read_wh("billed")
+        assert "readings-disputed" in list_conditions(homes["bank"])
+        press("restore-reading")
+        see("[data-outcome=restored]")
+        assert read_wh("ledger") == read_wh("file")
+
     # The outage has only delayed the history and the anchor.
     wait_until(lambda: Office.open(demo.folder).issued_periods() == {"2026-04"}, pause_s=2)
+    with read_ledger(demo.folder / LEDGER) as view:
+        april, may = (view.get(provenance_key(m), Provenance).days for m in ("2026-04", "2026-05"))
+    assert [(day.witnesses, day.releasers) for day in april] == [(["town"], [])] * 30
+    assert [day.day for day in may if day.releasers] == ["2026-05-20", "2026-05-21"]
+    assert not {"readings-disputed", "notices-open"} & list_conditions(homes["bank"])
     contact = read_contact(demo.folder, Office.open(demo.folder).settings.parent)
     assert compare_with_anchors(demo.folder, contact).latest
     assert audit_ledger(homes["town"] / LEDGER).violations == []

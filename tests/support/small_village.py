@@ -7,12 +7,10 @@ import asyncio
 import runpy
 import sys
 from contextlib import contextmanager
-from unittest.mock import patch
 
 from tests.support.searches import sized
 
 from gridpact.apps.demo import processes
-from gridpact.lab.demo_village import history
 from gridpact.lab.demo_village.founding import create_village
 from gridpact.lab.demo_village.opening import open_market
 from gridpact.lab.demo_village.village import list_households
@@ -25,6 +23,8 @@ FAULT_PATHS = (
     "/demo/blocks/sign-twice",
     "/demo/blocks/edit",
     "/demo/blocks/restore",
+    "/demo/readings/change",
+    "/demo/readings/restore",
 )
 
 
@@ -32,10 +32,8 @@ FAULT_PATHS = (
 def shrink_village():
     households = list_households()  # Every caller gets this same cached list.
     removed, households[HOMES:] = households[HOMES:], []
-    outage = {(f"m{HOMES // 2}", day) for _, day in history.OUTAGE}
     try:
-        with patch.object(history, "OUTAGE", outage):
-            yield
+        yield
     finally:
         households += removed
 

@@ -38,7 +38,7 @@ def serve(
         bool,
         typer.Option(
             "--no-validators",
-            help="Keep the demo's ledger in one process instead of five, for a small computer.",
+            help="Keep the demo's ledger in one process, without a witness, for a small computer.",
         ),
     ] = False,
     speed: Annotated[

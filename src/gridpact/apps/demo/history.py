@@ -7,6 +7,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
+from gridpact.community import folder_lock
 from gridpact.lab.demo_village.founding import locate_validators
 from gridpact.lab.demo_village.history import name_deputy, write_history
 from gridpact.node.client import outages
@@ -22,6 +23,7 @@ def complete_village(folder: Path) -> None:
     """Enter the past months, and let any validators name a deputy."""
     os.nice(10)  # The market and the pages come first.
     outages.QUORUM_S = outages.STOPPED_S = math.inf  # Guests may switch validators off for long.
+    folder_lock.LOCK_WAIT_S = math.inf
     # Without a running node, the first command would open the ledger itself.
     while not ((status := read_peer_status(folder)) and status.is_well):
         time.sleep(POLL_S)

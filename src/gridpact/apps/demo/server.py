@@ -30,6 +30,8 @@ def serve_demo(
 
     # By default this signal would end the process without deleting the village's folder.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    if not has_validators:
+        echo("Without validators, the demo has no witness: the office enters the readings alone.")
     has_expired = True
     while has_expired:
         echo("Founding the village and trading its first day; this can take a minute.")

@@ -30,6 +30,7 @@ def run_validator(folder: Path, home: Path) -> None:
 
 
 def _run_duties(home: Path) -> None:
-    from gridpact.operations.service import NodeService  # slow to import
+    from gridpact.community.witness.duty import WitnessRoster  # slow to import
+    from gridpact.operations.service import NodeService
 
-    asyncio.run(NodeService(home).run_forever())
+    asyncio.run(NodeService(home, WitnessRoster(home)).run_forever())

@@ -14,12 +14,12 @@ from gridpact.community.agents import open_author, read_instructions, send_instr
 from gridpact.community.membership.applications import set_accepting, store_application
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office, send_with_shared_keys
-from gridpact.community.readings.updates import plan_reports
 from gridpact.community.trading.meters import plan_meter_key
 from gridpact.community.trading.validators import OPERATOR
 from gridpact.core.text.translation import Translator
 from gridpact.energy.tables.calendar import midnight_s
-from gridpact.lab.demo_village.meters import derive_meter_seed, measure_days
+from gridpact.lab.demo_village.grid_operator import deliver_days
+from gridpact.lab.demo_village.meters import derive_meter_seed
 from gridpact.lab.demo_village.village import (
     FIRST_DAY,
     FIRST_TRADING_DAY,
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from gridpact.lab.demo_village.village import Household
     from gridpact.node.signer.keyfile import SigningKey
 
-FORECAST_DAYS = 2
+FORECAST_DAYS = [FIRST_TRADING_DAY - timedelta(days=age) for age in (2, 1)]
 """Days of readings from which the agents forecast the first day."""
 BACKERS_PERCENT = {"utility": 31, "town": 25, "cooperative": 19, OPERATOR: 16, "bank": 9}
 """The village's validators, and the share of the members who back each."""
@@ -60,15 +60,15 @@ def admit_households(folder: Path, key: SigningKey) -> None:
     apply_update(office, update_of(office, table), key)
     table.unlink()
     people = read_people(folder)
-    days = [FIRST_TRADING_DAY - timedelta(days=age + 1) for age in range(FORECAST_DAYS)]
     tasks = [plan_meter_key(office, person, derive_meter_seed(person.id, key)) for person in people]
-    office.write([*tasks, *plan_reports(measure_days(office, days))], key)
+    office.write(tasks, key)
     rng = Random(SEED)
     limits = [(person, read_instructions(office, person) | _draw_limits(rng)) for person in people]
     send_instructions(office, limits, key)
     if office.genesis.voting != FIXED:
         _back_validators(office, people, key)
     _receive_application(office)
+    deliver_days(folder, FORECAST_DAYS)
 
 
 def _back_validators(office: Office, people: Sequence[Person], key: SigningKey) -> None:

@@ -29,6 +29,7 @@ from gridpact.consensus.state_machine import (
 from gridpact.core.codec import encode
 from gridpact.core.errors import invariant
 from gridpact.lab.demo_village.founding import ENGINE, locate_validators
+from gridpact.lab.demo_village.village import WITNESS
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel.blocks import header_hash, header_of
 from gridpact.node.engine.embedded import EmbeddedEngine
@@ -143,10 +144,13 @@ async def start_founding_engine(folder: Path) -> AsyncIterator[FoundingEngine]:
     try:
         if isinstance(engine, _JointEngine):
             engine.replicas = _Replicas(homes, store.genesis)
+            # The witness confirms the first days too, and reads the ledger in its own folder.
+            (homes[WITNESS] / LEDGER).symlink_to((folder / LEDGER).resolve())
         yield engine
     finally:
         await engine.close()
     if isinstance(engine, _JointEngine):
         engine.replicas.write_logs()
+        (homes[WITNESS] / LEDGER).unlink()
         for home in set(homes.values()) - {folder}:
             shutil.copytree(folder / LEDGER, home / LEDGER)

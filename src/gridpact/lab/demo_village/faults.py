@@ -1,4 +1,4 @@
-"""The faults that the demo's guests inject into the partners' validators."""
+"""The faults that the demo's guests inject into the partners' validators and the office."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ from dataclasses import dataclass
 from threading import Lock, Thread
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from gridpact.lab.demo_village.false_reading import FalseReading
 from gridpact.lab.demo_village.founding import PARTNERS
+from gridpact.lab.demo_village.village import WITNESS
 from gridpact.lab.faults.block_edits import double_first_price
 from gridpact.lab.faults.equivocation import EQUIVOCATES
 from gridpact.node.membership.layout import LEDGER
@@ -59,15 +61,16 @@ class Faults:
     """
 
     targets = PARTNERS
-    double_signer, forger = "cooperative", "town"
+    double_signer, forger, witness = "cooperative", "town", WITNESS
 
     def __init__(self, validators: Devnet, folder: Path) -> None:
         """Take over the running validators of the village whose office has this folder."""
         self._validators, self._folder, self._lock = validators, folder, Lock()
-        self.latest: Literal["switch", "signature", "edit"] = "switch"
+        self.latest: Literal["switch", "signature", "edit", "reading"] = "switch"
         """The kind of fault that was tried last."""
         self.last_switch: Switch | None = None
         self.forgery: Forgery | None = None
+        self.false_reading = FalseReading(folder)
 
     def is_on(self, name: str) -> bool:
         """Return whether a validator's process is running."""
@@ -109,3 +112,8 @@ class Faults:
             if self.forgery is not None and self.forgery.violations is not None:
                 self.forgery.edit.undo()
                 self.forgery = None
+
+    def change_reading(self) -> None:
+        """Let the office sign a reading that the grid operator's file does not have."""
+        self.latest = "reading"
+        self.false_reading.change()

@@ -20,6 +20,7 @@ from gridpact.lab.demo_village.village import (
     POST_CODE,
     TOWN,
     TRADING_DAY,
+    WITNESS,
     ZONE,
     build_iban,
 )
@@ -46,10 +47,11 @@ They share one computer, on which all of them execute the end of a day at the sa
 _OPENING_HOURS = 2
 OPENING_S = midnight_s(FIRST_TRADING_DAY, ZONE) - _OPENING_HOURS * SECONDS_PER_HOUR
 """The market time at which the ledger begins."""
-_TERMS = {"readings": "devices", "opening": f"{_OPENING_HOURS}h", "wait": "1h"}
+_TERMS = {"readings": "files", "opening": f"{_OPENING_HOURS}h", "wait": "2h"}
 """The demo's market terms.
 
-They put forecasts and final settlement at night, when the work delays no visitor's trade.
+They put forecasts and settlement at night, when the work delays no visitor's trade. The wait gives
+the import and the witness two real minutes.
 """
 
 _SETTINGS = f"""\
@@ -89,7 +91,11 @@ def create_village(
     consortium = Consortium()
     if has_validators:
         consortium = Consortium(
-            ENGINE, local_partners=len(PARTNERS), local_names=PARTNERS, voting="scores"
+            ENGINE,
+            local_partners=len(PARTNERS),
+            local_names=PARTNERS,
+            voting="scores",
+            witness=WITNESS,
         )
     founding = Founding(
         mechanism="auction",

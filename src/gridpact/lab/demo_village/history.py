@@ -6,33 +6,38 @@ import csv
 from datetime import date, datetime, time, timedelta
 from pathlib import Path
 from random import Random
+from time import sleep
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.backups.takeover_keys import DEPUTY_KEY
 from gridpact.community.actions.bookings import book
+from gridpact.community.actions.imports.gap_filling import plan_gap_filling
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.oversight import plan_release, release_readings
 from gridpact.community.actions.voting import cast_vote, submit_proposal
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.governance.pending_readings import PendingSpan
 from gridpact.community.governance.policy_drafts import PolicyDraft
-from gridpact.community.membership.directory import read_people
-from gridpact.community.office import KEY, Office
+from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.mail import hand_over, letters_of
-from gridpact.community.readings.estimates import with_estimates
-from gridpact.community.readings.settlement import plan_settlement
-from gridpact.community.readings.updates import plan_reports
+from gridpact.community.trading.market_days import plan_day_billing
 from gridpact.energy.tables.calendar import days_between
-from gridpact.lab.demo_village.meters import measure_days
+from gridpact.lab.demo_village.admission import FORECAST_DAYS
+from gridpact.lab.demo_village.founding import locate_validators
+from gridpact.lab.demo_village.grid_operator import import_at_office, import_at_witness, write_file
 from gridpact.lab.demo_village.village import (
     FIRST_DAY,
-    FIRST_TRADING_DAY,
     SEED,
     TRADING_DAY,
     build_iban,
+    list_households,
 )
+from gridpact.ledger.oversight.pending import Cause, list_pending_days
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.signer.keyfile import new_key, unlock
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -44,9 +49,11 @@ INVOICED = ("2026-04",)
 DAYS_AT_ONCE = 7
 """The market's gates wait behind the history's transactions, so these come in small batches."""
 DEPUTY = "utility"
+RELEASER = "cooperative"
 LATE_PAYERS = 3
-OUTAGE = {("m49", date(2026, 5, 20)), ("m49", date(2026, 5, 21))}
-"""The days on which a member's meter was silent, and which the office estimates."""
+SILENT_HOME, OUTAGE = 9, (date(2026, 5, 20), date(2026, 5, 21))
+"""The member number of a meter that was silent on two days, which the office estimates."""
+POLL_S = 1.0
 
 
 def name_deputy(homes: Mapping[str, Path]) -> None:
@@ -61,12 +68,12 @@ def name_deputy(homes: Mapping[str, Path]) -> None:
 
 def write_history(folder: Path) -> None:
     """Settle the days before trading began, and invoice and collect the first months."""
-    key = unlock(folder / KEY)
+    key, days = unlock(folder / KEY), days_between(FIRST_DAY, FORECAST_DAYS[0] - timedelta(days=1))
+    for first in range(0, len(days), DAYS_AT_ONCE):
+        _import_days(folder, days[first : first + DAYS_AT_ONCE], key)
     with lock_folder(folder):
         office = Office.open(folder)
-        days = days_between(FIRST_DAY, FIRST_TRADING_DAY - timedelta(days=1))
-        for first in range(0, len(days), DAYS_AT_ONCE):
-            _share_days(office, days[first : first + DAYS_AT_ONCE], key)
+        office.write(plan_day_billing(office), key)  # Each import has billed the days before it.
         for period in INVOICED:
             issue_date = office.settings.days_of(period)[1] + timedelta(days=4)
             close(office, period, key, issue_date)
@@ -75,14 +82,39 @@ def write_history(folder: Path) -> None:
             _collect(office, issue_date, key, is_last=period == INVOICED[-1])
 
 
-def _share_days(office: Office, days: Sequence[date], key: SigningKey) -> None:
-    people, measured = read_people(office.folder), measure_days(office, days)
-    energies = {place: energy for place, energy in measured.items() if place not in OUTAGE}
-    if energies.keys() != measured.keys():
-        with_week_before = days_between(days[0] - timedelta(weeks=1), days[-1])
-        energies = with_estimates(office, people, energies, with_week_before)
-    settlement = plan_settlement(office, people, days, energies)
-    office.write([*plan_reports(energies), *settlement.tasks], key)
+def _import_days(folder: Path, days: Sequence[date], key: SigningKey) -> None:
+    """Import the grid operator's file of some days, and wait for any witness."""
+    point, gaps = list_households()[SILENT_HOME - 1].import_point, sorted({*days} & {*OUTAGE})
+    path = write_file(folder, days, [(point, day) for day in gaps])
+    import_at_office(folder, path)
+    if gaps:
+        with lock_folder(folder):
+            office = Office.open(folder)
+            office.write(plan_gap_filling(office, gaps[0], gaps[-1]).tasks, key)
+        # The release precedes the witness's file, or its objection would raise a condition.
+        if home := locate_validators(folder).get(RELEASER):
+            _release_estimates(home, gaps)
+    import_at_witness(folder, path)
+    while _awaits_witness(folder, days):
+        sleep(POLL_S)
+
+
+def _release_estimates(home: Path, days: Sequence[date]) -> None:
+    """Let a third validator accept the silent meter's estimates, which no witness can confirm."""
+    key = unlock(home / DUTY_KEY)
+    pending = plan_release(home, key, str(days[0]), str(days[-1])).days
+    silent = [
+        day._replace(members=[item for item in day.members if item.member == f"m{SILENT_HOME}"])
+        for day in pending
+    ]
+    release_readings(home, key, PendingSpan(silent))
+
+
+def _awaits_witness(folder: Path, days: Sequence[date]) -> bool:
+    with read_ledger(folder / LEDGER) as view:
+        pending = list_pending_days(view, MARKET, map(str, days))
+    points = (point for day in pending for member in day.members for point in member.points)
+    return any(point.cause == Cause.NOT_COMPARED for point in points)
 
 
 def _collect(office: Office, issue_date: date, key: SigningKey, *, is_last: bool) -> None:

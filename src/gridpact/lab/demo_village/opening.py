@@ -11,13 +11,15 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY
+from gridpact.community.witness.duty import WitnessRoster
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.lab.demo_village.admission import admit_households
 from gridpact.lab.demo_village.engines import start_founding_engine
-from gridpact.lab.demo_village.founding import OPENING_S, compute_begin_s
+from gridpact.lab.demo_village.founding import OPENING_S, compute_begin_s, locate_validators
+from gridpact.lab.demo_village.grid_operator import DailyDelivery, deliver_days
 from gridpact.lab.demo_village.meters import SimulatedMeters
-from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, TRADING_DAY, ZONE
+from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, TRADING_DAY, WITNESS, ZONE
 from gridpact.ledger.rules.transactions import PlaceOrder
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
@@ -25,7 +27,7 @@ from gridpact.node.rpc import LocalApi, rpc_socket_path
 from gridpact.node.rpc.server import build_status
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.clocks import SteppedClock
-from gridpact.operations.duty import Request
+from gridpact.operations.duty import Assignment, Request
 from gridpact.operations.loop import Loop
 from gridpact.operations.roles import assign_duties
 from gridpact.operations.service import NodeService
@@ -86,7 +88,8 @@ async def open_market(folder: Path, begin_hour: int) -> NodeService:
         build_loop = partial(Loop, engine, lambda: nullcontext(view), clock, strict=True)
         duties = assign_duties(folder, view.genesis, operator)
         agents = office_agents(folder, key)
-        meters = SimulatedMeters(folder, view.genesis.markets[0], key, operator)
+        market = view.genesis.markets[0]
+        meters = SimulatedMeters(folder, market, key)
 
         async def run(until_s: int, *rosters: Roster, without: tuple[str, ...] = ()) -> None:
             # Only a running validator may confirm an election, which says that it can vote.
@@ -103,20 +106,27 @@ async def open_market(folder: Path, begin_hour: int) -> NodeService:
             starts_s = range(first_s, last_s + 1)
             early = [replace(a, duty=_OpeningOrders(a.duty, starts_s)) for a in agents(view)]
             await run(clock.time_s, lambda _: early)
-            # Paths and readings come last, because one block for all slots is faster than many.
+            # Paths come last, because one block for all slots is faster than many.
             await run(min(last_s, until_s), without=("paths",))
             await skip_to(until_s)
-            await run(until_s, meters)
 
         # The first day opens without grid limits, whose calculation would add a tenth of the time.
         await skip_to(OPENING_S, without=("limits",))
         await skip_to(_FIRST_DAY_S + FIRST_SLOT_S - SECONDS_PER_HOUR, without=("limits",))
         await trade(_FIRST_DAY_S + FIRST_SLOT_S, _FIRST_DAY_S + LAST_SLOT_S, _DAY_S)
+        await asyncio.to_thread(deliver_days, folder, [FIRST_TRADING_DAY])
+        if home := locate_validators(folder).get(WITNESS):
+            witness = WitnessRoster(home)
+            await run(_DAY_S, witness)  # It compares the files.
+            await run(_DAY_S, witness)  # It signs the result.
+        await run(_DAY_S)
         await skip_to(min(_DAY_S + FIRST_SLOT_S, compute_begin_s(begin_hour)) - SECONDS_PER_HOUR)
         # Finishing the first day takes long, so the clock is read only now.
         begin_s = _choose_begin_s(view.genesis, begin_hour)
         await trade(_DAY_S + FIRST_SLOT_S, begin_s + SECONDS_PER_HOUR, begin_s)
-    return NodeService(folder, agents, meters)
+        await run(clock.time_s, meters)
+    delivery = [Assignment("grid operator", operator, market, DailyDelivery(folder))]
+    return NodeService(folder, agents, meters, lambda _: delivery)
 
 
 def _choose_begin_s(genesis: Genesis, begin_hour: int) -> int:

@@ -32,6 +32,8 @@ FIRST_TRADING_DAY = date(2026, 6, 29)
 """The day that is traded while the village is founded, so that its members have scores."""
 TRADING_DAY = date(2026, 6, 30)
 """The day on which the demo begins. It ends a month, so a guest's trades are soon invoiced."""
+WITNESS = "town"
+"""The validator that confirms the readings, if the village has validators."""
 SEED = 2026
 
 _INTERVALS_PER_DAY = SECONDS_PER_DAY // simbench.INTERVAL_S

@@ -30,7 +30,7 @@ from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.certificates import read_certificates
 from gridpact.core.errors import InputError
-from gridpact.core.model import SlotState
+from gridpact.core.model import Phase, SlotState
 from gridpact.lab.demo_village.history import write_history
 from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, TRADING_DAY, ZONE, list_households
 from gridpact.ledger.days.trading import TradedDay, traded_key
@@ -88,9 +88,10 @@ def test_house_numbers_rise_along_each_cable():
             assert following.load.bus in {home.load.bus, *(bus for _, bus in lines[home.load.bus])}
 
 
-def test_the_morning_is_traded_and_settled_when_the_pages_open(folder):
-    slots = list_slots(folder, SELLER)
-    assert (len(slots), slots[-1].start_s, slots[-1].by_device) == (32, at(7, 45), 1)
+def test_the_morning_is_traded_and_measured_when_the_pages_open(folder, site):
+    slots = site.folder.history.read_community_slots(TRADING_DAY)
+    assert (len(slots), slots[-1].start_s, slots[-1].sold_wh > 0) == (32, at(7, 45), True)
+    assert Office.open(folder).value(slot_key(MARKET, at(7, 45)), SlotState).phase < Phase.METERED
     assert Office.open(folder).value(slot_key(MARKET, at(8)), SlotState).trades > HOMES / 5
 
 
@@ -140,12 +141,13 @@ def test_the_first_day_is_final_with_certificates_and_carbon(folder):
     assert find_last_final_day(view.value(schedule_key(MARKET))) == str(FIRST_TRADING_DAY)
     accounts = [read_certificates(view, f"m{n}", "2026-06") for n in range(1, HOMES + 1)]
     assert sum(account.matched_wh > 0 for account in accounts) > HOMES / 2
+    assert not any(slot.by_device for slot in list_slots(folder, SELLER, FIRST_TRADING_DAY))
     assert has_grid_limits(view, MARKET)
     assert view.keys("carbon/")
 
 
-def test_a_meter_shows_the_sum_of_its_readings(folder, client):
-    slots = list_slots(folder, SELLER)
+def test_a_meter_shows_the_sum_of_its_readings(site, client):
+    slots = site.folder.history.read_slots(SELLER, TRADING_DAY)
     assert client.get(f"/api/homes/{SELLER}/meter").json() == {
         "time_s": at(8),
         "import_wh": sum(slot.import_wh for slot in slots),
@@ -180,10 +182,17 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     run("community", "instruct", folder, "m1", "--set", "buy_below=8")
     run("community", "meter", folder, "m2", "--revoke")
     asyncio.run(node.run_until(at(9, 10)))
-    # The silent meter gets a substitute, so the slot is settled for everybody.
-    silent = list_slots(folder, "m2")[-1]
-    assert (silent.start_s, silent.estimated) == (at(8, 45), 1)
-    asyncio.run(node.run_until(at(26)))
+    site = open_site(folder, is_demo=True)
+    site.accounts.close()
+    # The silent meter delays the others' slots by one.
+    live = site.folder.history.read_community_slots(TRADING_DAY)
+    assert live[-1].start_s == at(8, 30)
+    asyncio.run(node.run_until(at(27)))
+    # The file has settled the day as the devices had shown it, and has the silent meter's values.
+    settled = site.folder.history.read_community_slots(TRADING_DAY)
+    assert (len(settled), settled[31].sold_wh) == (96, live[31].sold_wh)
+    assert settled[31].earned_nano == pytest.approx(live[31].earned_nano, rel=0.05)
+    assert not any(slot.estimated or slot.by_device for slot in list_slots(folder, "m2"))
     assert not any(slot.bought_wh for slot in list_slots(folder, "m1") if slot.start_s > at(8, 15))
     slots = [*list_slots(folder, SELLER, FIRST_TRADING_DAY), *list_slots(folder, SELLER)]
     sold_wh = sum(slot.sold_wh for slot in slots)

@@ -50,10 +50,26 @@ def restore_block(request: WebRequest) -> Redirect:
     return redirect(request, PAGE)
 
 
+@post("/demo/readings/change", sync_to_thread=True)
+def change_reading(request: WebRequest) -> Redirect:
+    """Let the office sign a false reading."""
+    _get_faults(request).change_reading()
+    return redirect(request, PAGE)
+
+
+@post("/demo/readings/restore", sync_to_thread=True)
+def restore_reading(request: WebRequest) -> Redirect:
+    """Let the office restore the true reading."""
+    _get_faults(request).false_reading.restore()
+    return redirect(request, PAGE)
+
+
 def _get_faults(request: WebRequest) -> Faults:
     if (faults := get_context(request).site.faults) is None:
         raise NotFoundException
     return faults
 
 
-FAULTS = Part([switch_validator, sign_twice, edit_block, restore_block])
+FAULTS = Part(
+    [switch_validator, sign_twice, edit_block, restore_block, change_reading, restore_reading]
+)

@@ -109,7 +109,11 @@ class MarketReader:
             # Most blocks of a market bring orders or readings, which count from the next phase on.
             has_closed_slots = clock is not None and any(clock.closed_s)
             progress = clock, None if has_closed_slots else view.store.height()
-        version = progress, int(now.timestamp()) // min(market.slot_length_s, AGE_MAX_S)
+        # The demo shows its devices' readings, which no phase follows.
+        folder = self._folder
+        has_devices = folder.is_demo and folder.community is not None
+        measured = len(folder.history.read_public_slots(now.date())) if has_devices else 0
+        version = progress, measured, int(now.timestamp()) // min(market.slot_length_s, AGE_MAX_S)
         if self._lock.acquire(blocking=self._state is None):
             try:
                 if self._state is None or version != self._version:

@@ -9,7 +9,9 @@ from sqlite3 import Connection
 import msgspec
 
 from gridpact.community.bill_items import get_day
+from gridpact.community.demo_guard import is_demo
 from gridpact.community.views.energy.cache import VERSION
+from gridpact.community.views.energy.device_days import is_measured
 from gridpact.community.views.energy.totals import OfficeTerms, describe_terms
 from gridpact.core.codec import decode, sha256
 from gridpact.core.model import BillLine, Phase, SlotState
@@ -137,11 +139,12 @@ def _follow_slots(db: Connection, view: StoreView, open_slot: str) -> str:
     """
     market = view.genesis.markets[0].market
     prefix, first_open = f"slot/{market}/", None
+    shows_devices = is_demo(view.store.folder.parent)
     for key, data in view.store.public_rows(open_slot or prefix, f"{prefix}\x7f"):
         slot, start_s, open_slot = decode(SlotState, data), int(key.removeprefix(prefix)), key
         if slot.phase < Phase.FINAL and first_open is None:
             first_open = key
-        if slot.phase >= Phase.SETTLED:
+        if slot.phase >= Phase.SETTLED or (shows_devices and is_measured(view, start_s, slot)):
             state = data + bytes([view.value(slot_carbon_key(market, start_s)) is not None])
             query = "SELECT state FROM market_slots WHERE start_s = ?"
             if db.execute(query, (start_s,)).fetchone() != (state,):

@@ -24,6 +24,11 @@ from gridpact.community.views.energy.day_table import (
     create_rows,
     fit_to_bill,
 )
+from gridpact.community.views.energy.device_days import (
+    build_prices,
+    divide_device_readings,
+    is_unsettled,
+)
 from gridpact.community.views.energy.shared_days import mark_quality
 from gridpact.community.views.energy.totals import sum_exchanges
 from gridpact.community.views.energy.types import SlotQuality
@@ -62,7 +67,9 @@ def divide_traded_day(source: DaySource) -> tuple[DayTable, Results]:
     view, market = source.view, source.market
     times = [(start_s, end_of_slot_s(view, market, start_s)) for start_s in source.slot_starts]
     table = DayTable(times, {})
-    if prices := view.get(day_prices_key(market.market, source.day), DayPrices):
+    if is_unsettled(source):
+        lines = _divide_device_day(source, table)
+    elif prices := view.get(day_prices_key(market.market, source.day), DayPrices):
         lines = _divide_records(source, prices, table)
     else:
         lines = _divide_daily_bills(source, table)
@@ -108,6 +115,17 @@ def _divide_records(
             *sum_other_lines(name, source.day, daily, sum_energy_lines(name, prices, settled)),
         ]
         lines[member] = add_refund(name, source.day, own, penalties.get(member))
+    return lines
+
+
+def _divide_device_day(source: DaySource, table: DayTable) -> dict[str, Sequence[BillLine]]:
+    """Settle the demo's running day in memory by its devices' readings."""
+    name, prices = source.market.market, build_prices(source, table.times)
+    readings = DayReadings.read(_load_day(source), name, prices)
+    lines: dict[str, Sequence[BillLine]] = {}
+    for member, shares in divide_device_readings(source, readings, table.times).items():
+        table.members[member] = np.array([*map(_to_column, shares)], dtype=np.int64).T.copy()
+        lines[member] = sum_energy_lines(name, prices, shares)
     return lines
 
 

@@ -1,0 +1,110 @@
+"""The village's grid operator, whose files the office and the witness import separately."""
+
+from __future__ import annotations
+
+import csv
+from datetime import date, datetime, timedelta
+from functools import partial
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.imports.importer import import_of, keep_findings
+from gridpact.community.folder_lock import lock_folder
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import INTERVAL_S, KEY, Office
+from gridpact.community.trading.validators import locate_local_validators
+from gridpact.community.witness.files import import_files
+from gridpact.energy.tables.calendar import midnight_s
+from gridpact.lab.demo_village.village import (
+    TRADING_DAY,
+    WITNESS,
+    ZONE,
+    list_households,
+    measure_wh,
+)
+from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.duty import Job, Wake
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+    from pathlib import Path
+
+    from gridpact.operations.duty import Context, Request, Step
+
+_FORM = {"unit": "wh"}
+
+
+def write_file(
+    folder: Path, days: Sequence[date], silent: Collection[tuple[str, date]] = ()
+) -> Path:
+    """Write the readings of consecutive days, with a column for each metering point.
+
+    Args:
+        folder: the office's folder, beside which the file is kept.
+        silent: the metering points that have no values on a day.
+    """
+    start_s, end_s = midnight_s(days[0], ZONE), midnight_s(days[-1] + timedelta(days=1), ZONE)
+    starts = [datetime.fromtimestamp(s, ZONE) for s in range(start_s, end_s, INTERVAL_S)]
+    # Guests can admit members. These measure nothing, but a missing point would stop the billing.
+    holdings = (holding for person in read_people(folder) for holding in person.member.holdings)
+    columns: dict[str, Sequence[int | str]] = {item.point: [0] * len(starts) for item in holdings}
+    for household in list_households():
+        import_wh, export_wh = measure_wh(household, start_s, end_s)
+        columns[household.import_point] = import_wh
+        if household.plant is not None:
+            columns[household.export_point] = export_wh
+    for point, day in silent:
+        values = zip(starts, columns[point], strict=True)
+        columns[point] = ["" if start.date() == day else wh for start, wh in values]
+    path = locate_file(folder, days[0])
+    path.parent.mkdir(exist_ok=True)
+    with path.open("w", encoding="utf-8", newline="") as file:
+        writer = csv.writer(file)
+        writer.writerow(("start", *columns))
+        writer.writerows(zip(map(datetime.isoformat, starts), *columns.values(), strict=True))
+    return path
+
+
+def locate_file(folder: Path, first_day: date) -> Path:
+    """Return the path of the file that begins with a day."""
+    return folder.with_name(f"{folder.name}-grid-operator") / f"readings-{first_day}.csv"
+
+
+def import_at_office(folder: Path, path: Path) -> None:
+    """Import a file as `gridpact community import` does."""
+    with lock_folder(folder):
+        office = Office.open(folder)
+        plan = import_of(office, [path], _FORM, estimates=False)
+        office.write(plan.tasks, unlock(folder / KEY))
+        keep_findings(office, plan)
+
+
+def import_at_witness(folder: Path, path: Path) -> None:
+    """Import a file in the witness's folder, if the village has one. Its node does the rest."""
+    if (home := locate_local_validators(folder) / WITNESS).is_dir():
+        import_files(home, [path], _FORM)
+
+
+def deliver_days(folder: Path, days: Sequence[date]) -> None:
+    """Send the file of some consecutive days to the witness and to the office."""
+    path = write_file(folder, days)
+    import_at_witness(folder, path)
+    import_at_office(folder, path)
+
+
+class DailyDelivery:
+    """The duty that sends each day's file at the following midnight, while the demo runs."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder, self._next_day = folder, TRADING_DAY
+
+    def __call__(self, context: Context) -> Iterator[Step]:
+        """Yield the delivery of the next day once it is over."""
+        today = datetime.fromtimestamp(context.now_s, ZONE).date()
+        yield Wake(midnight_s(today + timedelta(days=1), ZONE))
+        if (day := self._next_day) < today:
+            yield Job(f"deliver the readings of {day}", partial(self._deliver, day))
+
+    def _deliver(self, day: date) -> list[Request]:
+        deliver_days(self._folder, [day])
+        self._next_day = day + timedelta(days=1)
+        return []
