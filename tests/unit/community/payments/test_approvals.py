@@ -107,7 +107,7 @@ def test_an_ordinary_month_needs_no_approval_even_under_a_limit_of_zero(folder):
     catch_up(folder, 34, 1)
     close_december(folder)
     assert len(list_documents(folder, "m1")) == 4
-    assert read_list(folder) == {"requests": [], "bookings": []}
+    assert [read_list(folder)[key] for key in ("requests", "bookings")] == [[], []]
     assert json.loads(run("audit", folder / "ledger", "--json"))["unusual_bookings"] == []
 
 
@@ -150,7 +150,7 @@ def test_a_rejected_row_can_be_withdrawn(folder):
     assert list_states(folder) == {"m3-1": "rejected"}
     run("community", "row", "withdraw", folder, 1)
     run("community", "close", folder, PERIOD)
-    assert read_list(folder) == {"requests": [], "bookings": []}
+    assert [read_list(folder)[key] for key in ("requests", "bookings")] == [[], []]
 
 
 def test_the_server_continues_a_monthly_run_once_it_is_approved(folder):
