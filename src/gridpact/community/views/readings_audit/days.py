@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Holding, Person
     from gridpact.community.office import Office
     from gridpact.community.readings.operator_values import OperatorValues
-    from gridpact.ledger.days.types import CommunityDay
+    from gridpact.ledger.days.types import CommunityDay, MarkedPoint, PointDay
 
     DayValues = Mapping[str, Sequence[OperatorValues]]
     """The files' values of one day, by `strip_rank` of a metering point's id on the ledger."""
@@ -78,7 +78,8 @@ def _audit_open_day(
     # The ledger says which points were billed. The office's member table only gives them names.
     names = {person.id: person.member.name for person in people}
     numbers = {ledger_point_id(office, h.point): h.point for p in people for h in p.member.holdings}
-    billed, stored = [], {}
+    billed: list[tuple[str, PointDay]] = []
+    stored: dict[str, MarkedPoint] = {}
     bills_files = get_mode(office).bills_files(day)
     for member, result in office.entries.summarize_day("member-day", day, dict).items():
         billed += [(member, point) for point in result.points]
