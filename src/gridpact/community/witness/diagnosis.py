@@ -42,7 +42,7 @@ def check_witness(folder: Path) -> list[Finding]:
         findings.append(Finding("witness_key", "warning", message, "Ask it to start its node."))
     for file in held[:HELD_SHOWN]:
         command = command_line("import", folder, folder / INBOX / file.name)
-        reason = file.problem.removeprefix(f"{file.name}: ")
+        reason = " ".join(file.problem.removeprefix(f"{file.name}: ").split())
         remedy = f"Run `{command}`, or delete the file."
         findings.append(
             Finding("witness_file", "warning", f"{file.name} is held: {reason}", remedy)

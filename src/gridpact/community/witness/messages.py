@@ -126,5 +126,5 @@ def _split_by_day(curve: LoadCurve, zone: tzinfo) -> Iterator[tuple[date, LoadCu
     firsts = np.searchsorted(curve.starts_s, [midnight_s(day, zone) for day in days]).tolist()
     for day, first, end in zip(days, firsts, [*firsts[1:], len(curve.wh)], strict=True):
         if first < end:
-            starts_s, wh, flags = (a[first:end] for a in (curve.starts_s, curve.wh, curve.flags))
-            yield day, curve._replace(starts_s=starts_s, wh=wh, flags=flags.astype(np.uint8))
+            starts_s, wh = curve.starts_s[first:end], curve.wh[first:end]
+            yield day, curve._replace(starts_s=starts_s, wh=wh, flags=curve.flags[first:end])

@@ -64,4 +64,4 @@ def _warn(result: WitnessImport) -> list[str]:
     if not (names := result.strangers):
         return []
     shown = ", ".join(names[:STRANGERS_SHOWN]) + (", …" if names[STRANGERS_SHOWN:] else "")
-    return [f"no member has {counted(len(names), 'meter')} of these days so far: {shown}"]
+    return [f"these days also have meters that belong to no member so far: {shown}"]
