@@ -65,6 +65,8 @@ def test_a_day_with_every_fault_and_a_lost_office_loses_nothing_and_bills_correc
     assert report["audits_ok"] == len(report["validators"]) == 4
     assert report["acknowledged"] > report["transactions"] / 2
     assert min(report["slots_traded"], report["slots_corrected"], report["documents"]) > 0
+    # The faulty file and its correction are both confirmed, so nobody releases anything.
+    assert (report["days_confirmed"], report["days_released"]) == (1, [])
     assert list_processes_in(tmp_path) == []
 
 

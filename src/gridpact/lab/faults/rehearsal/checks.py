@@ -45,18 +45,18 @@ def check_readings(market: Recomputation, village: Village, days: Sequence[date]
     ]
 
 
-def check_numbers(witness: Path, office: Path) -> list[str]:
+def check_numbers(earlier: Path, office: Path) -> list[str]:
     """Describe each document of the lost office that the new one lacks, and each repeated number.
 
     Args:
-        witness: a folder with the documents that the lost office had issued.
+        earlier: a folder with the documents that the lost office had issued.
     """
-    old, new = list_stored(witness), list_stored(office)
+    old, new = list_stored(earlier), list_stored(office)
     lost = [entry for entry in old if entry not in new]
     numbers = Counter(document["number"] for _, _, document in (*new, *lost))
     problems = [f"lost: the new office lacks {document['number']}" for _, _, document in lost]
-    for pdf in sorted(witness.glob("documents/*/*.pdf")):
-        own = office / pdf.relative_to(witness)
+    for pdf in sorted(earlier.glob("documents/*/*.pdf")):
+        own = office / pdf.relative_to(earlier)
         if not own.exists() or own.read_bytes() != pdf.read_bytes():
             problems.append(f"lost: the new office's {pdf.name} is missing or differs")
     return problems + [

@@ -23,7 +23,7 @@ from gridpact.operations.view import read_ledger
 
 PARTNERS = ("standby", "stadtwerk", "gemeinde")
 """The founding organisations besides the operator. The first is the standby operator."""
-DEPUTY = PARTNERS[1]
+DEPUTY, WITNESS = PARTNERS[1:]
 GENESIS = "genesis.json"
 OPENING_S, GATE_S, WAIT_S = 90, 8, 30
 """Durations in real seconds of the founding, of a gate and of the wait for readings.
@@ -82,7 +82,7 @@ class RehearsalOffice:
         consortium, speed = self.consortium, self.speed
         options: list[object] = ["--name", "Rehearsal", "--market", "auction", "--unsealed"]
         options += ["--language", "en", "--time-zone", ZONE, "--slot-minutes", 60]
-        options += ["--start", self.days[0], "--rehearsal", speed]
+        options += ["--start", self.days[0], "--rehearsal", speed, "--witness", WITNESS]
         options += ["--engine", consortium.engine, "--host", self.switch.add_host(OPERATOR)]
         for term, real_s in (("opening", OPENING_S), ("gate", GATE_S), ("wait", WAIT_S)):
             options += ["--term", f"{term}={real_s * speed}s"]

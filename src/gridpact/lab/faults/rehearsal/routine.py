@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.faults.rehearsal.office import DAY, DEPUTY, WAIT_S, RehearsalOffice
+from gridpact.lab.faults.rehearsal.readings import FileDelivery
 from gridpact.lab.faults.rehearsal.takeover import lose_office, name_deputy
 from gridpact.lab.faults.rehearsal.village import compute_start_s, get_change_day
 
@@ -50,7 +51,9 @@ def plan_routine(days: Sequence[date], seed: int, speed: int) -> list[Task]:
     return sorted(tasks)
 
 
-async def follow_routine(office: RehearsalOffice, violations: list[str]) -> None:
+async def follow_routine(
+    office: RehearsalOffice, files: FileDelivery, violations: list[str]
+) -> None:
     """Do each task at its time. The office is destroyed right after it has closed its first month.
 
     Args:
@@ -69,10 +72,10 @@ async def follow_routine(office: RehearsalOffice, violations: list[str]) -> None
                 await consortium.pass_proposal(office.name, "--fees")
         elif action == "close":
             async with consortium.calm:
+                await files.prepare_close(day)
                 await office.run("close", period := f"{day:%Y-%m}")
                 if office.name != DEPUTY:
                     violations += await lose_office(office, period)
         else:
-            is_faulty = action == "import-faulty"
-            await office.run("import", village.write_file(office.files, day, is_faulty=is_faulty))
+            await files.deliver(day, is_faulty=action == "import-faulty")
         consortium.log(f"office: {action} {day}")

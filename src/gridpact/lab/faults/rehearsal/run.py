@@ -28,11 +28,12 @@ from gridpact.lab.faults.rehearsal.documents import (
 )
 from gridpact.lab.faults.rehearsal.invoices import Recomputation
 from gridpact.lab.faults.rehearsal.namespaces import Switch
-from gridpact.lab.faults.rehearsal.office import RehearsalOffice
+from gridpact.lab.faults.rehearsal.office import WITNESS, RehearsalOffice
+from gridpact.lab.faults.rehearsal.readings import FileDelivery, count_confirmed_days
 from gridpact.lab.faults.rehearsal.receipts import read_receipts
 from gridpact.lab.faults.rehearsal.routine import follow_routine
 from gridpact.lab.faults.rehearsal.schedule import FaultRecord, FaultSchedule
-from gridpact.lab.faults.rehearsal.takeover import WITNESS
+from gridpact.lab.faults.rehearsal.takeover import LOST_DOCUMENTS
 from gridpact.lab.faults.rehearsal.transcript import read_transcript
 from gridpact.lab.faults.rehearsal.village import Village, list_days
 from gridpact.ledger.kernel.blocks import Receipt
@@ -76,6 +77,10 @@ class RehearsalReport:
     repeated_commands: int = 0
     seconds: float = 0
     violations: list[str] = field(default_factory=list)
+    days_confirmed: int = 0
+    """Days whose latest billing had only readings that the witness confirmed."""
+    days_released: list[str] = field(default_factory=list)
+    """Days that were billed on estimates, and so needed a release."""
 
 
 async def rehearse(report: RehearsalReport, folder: Path, show: Callable[[str], None]) -> None:
@@ -92,11 +97,11 @@ async def rehearse(report: RehearsalReport, folder: Path, show: Callable[[str], 
         closing(Consortium(folder, switch.wrap, report.engine, show)) as consortium,
     ):
         office = RehearsalOffice(consortium, switch, village, list_days(report.days), report.speed)
-        schedule = FaultSchedule(office, report.seed)
+        schedule, files = FaultSchedule(office, report.seed), FileDelivery(office)
         try:
             await office.create_market()
             async with asyncio.TaskGroup() as group:
-                group.create_task(follow_routine(office, report.violations))
+                group.create_task(follow_routine(office, files, report.violations))
                 group.create_task(schedule.run())
             listing = await consortium.run_json(office.name, "community", "invoices", office.name)
             # The clock never stops. Every ledger must have all receipts up to this moment.
@@ -106,13 +111,13 @@ async def rehearse(report: RehearsalReport, folder: Path, show: Callable[[str], 
             consortium.log("checking the ledgers and invoices")
             await _check_ledgers(report, consortium, receipts)
             _check_invoices(report, office, listing["invoices"])
-            partners = (folder / name for name in report.validators if name != office.name)
-            report.violations += search_folders(partners, village.list_secrets())
+            _check_privacy(report, office)
         except* RehearsalError as errors:
             report.violations += map(str, errors.exceptions)
         report.violations += consortium.scan_logs() + check_signing(folder, report.validators)
     report.faults, report.repeated_commands = schedule.records, office.repeated_commands
     report.rotations, report.rollbacks = schedule.rotations, schedule.rollbacks
+    report.days_released = files.released
     report.seconds = round(monotonic() - started_s, 1)
 
 
@@ -132,6 +137,15 @@ async def _check_ledgers(
             report.violations.append(str(error))
 
 
+def _check_privacy(report: RehearsalReport, office: RehearsalOffice) -> None:
+    for name in report.validators:
+        secrets = office.village.list_secrets()
+        if name == WITNESS:
+            del secrets["metering point number"]  # The grid operator's files have them.
+        if name != office.name:
+            report.violations += search_folders([office.consortium.folder / name], secrets)
+
+
 def _check_invoices(
     report: RehearsalReport, office: RehearsalOffice, listing: Sequence[Mapping[str, Any]]
 ) -> None:
@@ -145,9 +159,12 @@ def _check_invoices(
     recomputed = compute_documents(market, village.build_terms(days), periods)
     report.violations += check_readings(market, village, days)
     report.violations += compare_documents(issued, recomputed)
-    report.violations += check_numbers(folder / WITNESS, office.folder)
+    report.days_confirmed = count_confirmed_days(office.ledger, days)
+    if unconfirmed := len(days) - report.days_confirmed:
+        report.violations.append(f"witness: {unconfirmed} days are billed without its confirmation")
+    report.violations += check_numbers(folder / LOST_DOCUMENTS, office.folder)
     report.documents, report.rows = len(issued), sum(len(item.amounts.rows) for item in issued)
-    report.documents_of_deputy = len(issued) - len(list_stored(folder / WITNESS))
+    report.documents_of_deputy = len(issued) - len(list_stored(folder / LOST_DOCUMENTS))
     starts = {start_s for day in days for start_s in market.days[str(day)]}
     report.slots = len(starts)
     report.slots_traded = sum(market.settlements[start_s].has_trades for start_s in starts)

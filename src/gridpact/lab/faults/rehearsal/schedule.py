@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import dataclass
 from random import Random
 
-from gridpact.lab.faults.rehearsal.office import DAY, RehearsalOffice
+from gridpact.lab.faults.rehearsal.office import DAY, WITNESS, RehearsalOffice
 from gridpact.lab.faults.rehearsal.rollback import roll_back
 from gridpact.lab.faults.rehearsal.rotations import rotate_keys
 from gridpact.lab.faults.rehearsal.village import compute_start_s
@@ -85,9 +85,9 @@ class FaultSchedule:
         self.rotations += await rotate_keys(self._office, validator, member)
 
     async def _roll_back(self) -> None:
-        name, other = self._rng.sample(
-            sorted(self._consortium.nodes.keys() - {self._office.name}), 2
-        )
+        # The witness would lose the files that arrive between the copy and the rollback.
+        names = sorted(self._consortium.nodes.keys() - {self._office.name, WITNESS})
+        name, other = self._rng.sample(names, 2)
         await self._consortium.wait_until_caught_up()
         await roll_back(self._consortium, name, other)
         self.rollbacks.append(name)

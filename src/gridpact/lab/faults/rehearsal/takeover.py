@@ -11,7 +11,7 @@ from gridpact.lab.faults.rehearsal.office import DEPUTY, RehearsalOffice
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.operations.view import read_ledger
 
-WITNESS = "witness"
+LOST_DOCUMENTS = "lost-documents"
 """Folder with the documents that the lost office had issued. Only the final checks read it."""
 NEWCOMER = "coop"
 NODE_ROLES = ("operator", "price-authority", "metering-operator")
@@ -32,8 +32,8 @@ async def lose_office(office: RehearsalOffice, period: str) -> list[str]:
     """
     consortium, lost = office.consortium, office.name
     consortium.kill(lost)
-    (consortium.folder / WITNESS).mkdir()
-    (office.folder / "documents").rename(consortium.folder / WITNESS / "documents")
+    (consortium.folder / LOST_DOCUMENTS).mkdir()
+    (office.folder / "documents").rename(consortium.folder / LOST_DOCUMENTS / "documents")
     shutil.rmtree(office.folder)
     office.name = DEPUTY
     consortium.log(f"destroyed the folder of {lost}")
@@ -43,7 +43,7 @@ async def lose_office(office: RehearsalOffice, period: str) -> list[str]:
     await consortium.run(DEPUTY, "community", "takeover", DEPUTY)
     consortium.log(f"{DEPUTY} has taken the office over")
     # The new office must continue the numbers, also in a rehearsal that has no further month.
-    number = list_stored(consortium.folder / WITNESS)[0][2]["number"]
+    number = list_stored(consortium.folder / LOST_DOCUMENTS)[0][2]["number"]
     await consortium.run(DEPUTY, "community", "cancel", DEPUTY, number)
     await consortium.run(DEPUTY, "community", "close", DEPUTY, period)
     consortium.log(f"office: cancelled and replaced {number}")
