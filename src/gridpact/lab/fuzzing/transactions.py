@@ -62,7 +62,15 @@ from gridpact.ledger.governance.types import NO_CHANGES, Enact, Propose, RoleCha
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt
 from gridpact.ledger.limits.types import DecideApproval, Purpose, RequestApproval, RequestedBooking
+from gridpact.ledger.oversight.types import AcknowledgeNotices
 from gridpact.ledger.policy.office import OfficePolicy, PolicyChanges, ProposePolicy
+from gridpact.ledger.policy.oversight import (
+    DeclareVat,
+    OversightChanges,
+    ProposeOversight,
+    VatRate,
+    VatTable,
+)
 from gridpact.ledger.rules.genesis import GenesisParty
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import closure_key, party_key
@@ -238,6 +246,7 @@ class _Run:
             yield [load.sign(OPERATOR, Kind.REQUEST_APPROVAL, RequestApproval(member), booking)]
             partner = self._genesis.validators[-1].party
             yield [load.sign(partner, Kind.DECIDE_APPROVAL, DecideApproval(member, 1, 1))]
+            yield from ([signed] for signed in self._sign_oversight())
         yield load.orders(60)
         for fewer, phase in enumerate(OPEN_PHASES[1:], 1):
             if phase == Phase.METERED:
@@ -255,6 +264,15 @@ class _Run:
         yield self._load.sign(first, Kind.PROPOSE_POLICY, ProposePolicy(changes, 0, INT64_MAX, ""))
         yield from (self._load.sign(name, Kind.VOTE, Vote(1, 1)) for name in others)
         yield self._load.sign(first, Kind.ENACT, Enact(1, NO_CHANGES))
+
+    def _sign_oversight(self) -> Iterator[Signed]:
+        """Yield a first VAT status, the acknowledgement of its notice, and a proposal on it."""
+        load, partner = self._load, self._genesis.validators[-1].party
+        standard, exempt = (VatTable([VatRate("", "status", permille)]) for permille in (200, 0))
+        yield load.sign(OPERATOR, Kind.DECLARE_VAT, DeclareVat(standard))
+        yield load.sign(partner, Kind.ACKNOWLEDGE_NOTICES, AcknowledgeNotices(MARKET, [1]))
+        proposal = ProposeOversight(OversightChanges([], 0, [exempt]), 0, INT64_MAX, "")
+        yield load.sign(partner, Kind.PROPOSE_OVERSIGHT, proposal)
 
     def _sign_proposals(self, first: int) -> Iterator[Signed]:
         """Yield transactions that approve four proposals and enact the first one."""
