@@ -164,4 +164,5 @@ LEDGERS = {
     "elections": World(hold_election, has_bare_barrier=True),
     "seat-keys": World(rotate_seat_key),
     "parent": World(WORLDS["propose_community"]),
+    "oversight": World(WORLDS["confirm_readings"], has_bare_barrier=True),
 }

@@ -199,6 +199,7 @@ def world():
     bench = WitnessBench()
     bench.import_file(FILE)
     bench.enrol("ann", since="2022-01-01")
+    bench.accept(propose_oversight(bench, witness=TOWN))  # for the recording of a release
     return bench
 
 
