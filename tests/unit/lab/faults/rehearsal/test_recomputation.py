@@ -8,11 +8,14 @@ from random import Random
 
 import pytest
 from msgspec.structs import replace
-from tests.support.trading_community import init, run
+from tests.support.node_runs import advance
+from tests.support.trading_community import run
+from tests.support.witnessed_office import found_witnessed
 from tests.test_architecture import list_imports
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import LEDGER, SETTINGS
+from gridpact.community.witness.duty import WitnessRoster
 from gridpact.core.model import TieRule
 from gridpact.lab.faults.history import read_chain
 from gridpact.lab.faults.rehearsal import documents, invoices, slots
@@ -29,6 +32,7 @@ from gridpact.lab.faults.rehearsal.documents import (
     read_documents,
 )
 from gridpact.lab.faults.rehearsal.invoices import Recomputation
+from gridpact.lab.faults.rehearsal.readings import count_confirmed_days, list_unaccepted
 from gridpact.lab.faults.rehearsal.slots import BUY, SELL, Item, Order, Trade
 from gridpact.lab.faults.rehearsal.transcript import read_transcript
 from gridpact.lab.faults.rehearsal.village import Village, write_terms
@@ -36,6 +40,8 @@ from gridpact.ledger.orderbook.orders import Orders
 from gridpact.markets.auction.matching import match
 from gridpact.node.guard.files import write_evidence
 from gridpact.node.guard.witness import Evidence
+from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.view import read_ledger
 
 VILLAGE = Village(6, seed=1)
 DAYS = FAULTY, LATE, NEXT_MONTH = date(2027, 1, 30), date(2027, 1, 31), date(2027, 2, 1)
@@ -46,28 +52,44 @@ TERMS = TERMS._replace(meter_fee={**TERMS.meter_fee, date(2027, 2, 2): 0})
 
 @pytest.fixture(scope="module")
 def office(tmp_path_factory):
-    """Three days of trading. January is closed with wrong readings and estimates, and corrected."""
+    """Three days of trading. January is closed with wrong readings and estimates, and corrected.
+
+    The witness gets the same files as the office, and only the day of estimates is released.
+    """
     parent = tmp_path_factory.mktemp("rehearsal")
-    folder = init(parent, "auction", "--start", FAULTY, "--term", "wait=2h")
-    write_terms(folder / SETTINGS, TERMS)
-    table = VILLAGE.write_table(parent / "members.csv")
-    header, *rows = table.read_text().splitlines()
+    header, *rows = VILLAGE.write_table(parent / "members.csv").read_text().splitlines()
     # Without members, the rest of February is cheap.
-    table.write_text("\n".join([f"{header},to", *(f"{row},{NEXT_MONTH}" for row in rows)]))
-    for command, *arguments in (
-        ("members", table),
-        ("import", VILLAGE.write_file(parent, date(2027, 1, 29))),
-        ("advance", "2027-01-29T20:00"),
-        *(("instruct", member, "--set", limit) for member, limit in VILLAGE.list_limits()),
-        ("advance", LATE),
-        ("import", VILLAGE.write_file(parent, FAULTY, is_faulty=True)),
-        ("advance", "2027-02-02"),
-        ("close", "2027-01"),
-        *(("import", VILLAGE.write_file(parent, day)) for day in DAYS),
-        ("advance", "2027-03-01T03:00"),
-        ("close", "2027-02"),
-    ):
+    table = "\n".join([f"{header},to", *(f"{row},{NEXT_MONTH}" for row in rows)])
+    consortium = found_witnessed(parent, "--start", FAULTY, "--term", "wait=2h", table=table)
+    folder, roster = consortium.office, WitnessRoster(consortium.witness)
+    write_terms(folder / SETTINGS, TERMS)
+    consortium.adopt("--fees")
+    consortium.adopt("--vat")
+
+    def community(command, *arguments):
         run("community", command, folder, *arguments)
+
+    def deliver(*paths):
+        for home in (folder, consortium.witness):
+            run("community", "import", home, *paths)
+        with read_ledger(folder / LEDGER) as view:
+            now_s = read_market_time_s(view)
+        assert not advance(folder, now_s, roster)
+
+    community("import", VILLAGE.write_file(parent, date(2027, 1, 29)))
+    community("advance", "2027-01-29T20:00")
+    for member, limit in VILLAGE.list_limits():
+        community("instruct", member, "--set", limit)
+    community("advance", LATE)
+    deliver(VILLAGE.write_file(parent, FAULTY, is_faulty=True))
+    community("advance", "2027-02-02")
+    assert list_unaccepted(folder / LEDGER, [FAULTY, LATE]) == [str(LATE)]
+    run("validator", "approval", "approve", consortium.third, LATE)
+    community("close", "2027-01")
+    assert count_confirmed_days(folder / LEDGER, DAYS) == 1
+    deliver(*(VILLAGE.write_file(parent, day) for day in DAYS))
+    community("advance", "2027-03-01T03:00")
+    community("close", "2027-02")
     return folder
 
 
@@ -96,6 +118,11 @@ def test_every_document_equals_the_recomputation(issued, transcript):
     rows = {document.key: document.amounts.rows for document in issued}
     assert len(rows["2027-02", "m2", "invoice"]) == 6  # traded, shared, old, new and two fees
     assert {rate for own in rows.values() for _, _, rate in own} == {0, 130, 200}
+
+
+def test_only_the_day_of_estimates_was_released_and_all_days_end_confirmed(office, transcript):
+    assert [t.body.day for t in transcript if t.kind == "release_readings"] == [str(LATE)]
+    assert count_confirmed_days(office / LEDGER, DAYS) == len(DAYS)
 
 
 @pytest.mark.parametrize(
