@@ -9,7 +9,7 @@ from pathlib import Path
 from gridpact.community.office import MARKET
 from gridpact.lab.faults.rehearsal.office import WITNESS, RehearsalOffice
 from gridpact.ledger.oversight.pending import list_pending_days
-from gridpact.ledger.oversight.types import Provenance, provenance_key
+from gridpact.ledger.oversight.types import DayProvenance, Provenance, provenance_key
 from gridpact.operations.view import read_ledger
 
 
@@ -65,7 +65,7 @@ def list_unaccepted(ledger: Path, days: Iterable[date]) -> list[str]:
 
 def count_confirmed_days(ledger: Path, days: Sequence[date]) -> int:
     """Return the number of days whose latest billing had only readings that a witness confirmed."""
-    latest = {}
+    latest: dict[str, DayProvenance] = {}
     with read_ledger(ledger) as view:
         for period in sorted({f"{day:%Y-%m}" for day in days}):
             if stored := view.get(provenance_key(period), Provenance):
