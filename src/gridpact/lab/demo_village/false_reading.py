@@ -93,7 +93,8 @@ class FalseReading:
             stage = "signing"
         else:
             stage = "objected" if checked.status == Status.DIFFERS else "comparing"
-        return Outcome(stage, ledger_wh, billed and sum(point.given_wh for point in billed.points))
+        billed_wh = None if billed is None else sum(point.given_wh for point in billed.points)
+        return Outcome(stage, ledger_wh, billed_wh)
 
     def _run(self) -> None:
         _retry(self._sign)
