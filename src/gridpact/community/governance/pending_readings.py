@@ -102,6 +102,18 @@ class PendingSpan:
         return any(member.is_disputed for day in self.days for member in day.members)
 
     @property
+    def warning(self) -> Message | None:
+        """The advice to a releaser if the witness's files contradict some of the readings."""
+        causes = {point.cause for day in self.days for item in day.members for point in item.points}
+        if causes.isdisjoint((Cause.DIFFERENT, Cause.NOT_IN_FILES)):
+            return None
+        return Message(
+            "The witness's files contradict some of these readings, and a release accepts them "
+            "all. Let the office correct them first, unless the grid operator has shown you that "
+            "they are right."
+        )
+
+    @property
     def is_settled(self) -> bool:
         """Whether slots were settled with readings that nobody had confirmed."""
         return any(member.is_settled for day in self.days for member in day.members)

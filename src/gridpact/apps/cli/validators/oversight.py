@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from pathlib import Path
 
 import typer
@@ -45,7 +46,9 @@ def print_notices(notices: Sequence[NoticeSummary]) -> None:
 def release(folder: Path, key: SigningKey, name: str, *, as_json: bool) -> None:
     """Show the pending readings of a day or a month, and release them."""
     span = oversight.plan_release(folder, key, name)
-    _confirm(_describe_span(folder, span), "Let the office bill these readings?", as_json=as_json)
+    warnings = [f"! {span.warning}"] if span.warning else []
+    lines = chain(_describe_span(folder, span), warnings)
+    _confirm(lines, "Let the office bill these readings?", as_json=as_json)
     missing = oversight.release_readings(folder, key, span)
     if as_json:
         print_json({"requests": [], "released": encode_days(span.days), "missing": missing})
