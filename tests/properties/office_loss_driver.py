@@ -30,6 +30,7 @@ from gridpact.community.actions import bookings, reminder_letters
 from gridpact.community.actions.backups.copier import finish_copy
 from gridpact.community.actions.backups.restoration import stage_copy
 from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.office_copy import ChooseTarget
 from gridpact.community.actions.office_key import new_code
@@ -42,7 +43,7 @@ from gridpact.community.findings import list_stops
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.held_files import locate_file
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.issue_log import is_on_ledger, issued_documents, read_closed_bills
 from gridpact.community.restore import is_restored
 from gridpact.community.targets import local_state, store
 from gridpact.community.targets.folder import FolderStorage
@@ -334,6 +335,10 @@ class Loss:
         """Bill a month; return the documents, files for the bank, reminders and balances."""
         office, key = Office.open(folder), self.key
         office.finish(key)
+        for period, bills in read_closed_bills(office).items():
+            number = bills[-1].bill.partition(".cancelled-")[2]
+            if number and not is_on_ledger(office, period, bills):  # That command was killed.
+                cancel(office, number, key, self.today)
         apply_update(office, update_of(office, table), key)
         office.write(import_of(office, [readings], {}, estimates=False).tasks, key)
         # Closing a month again completes a killed command, and replaces cancelled documents.
