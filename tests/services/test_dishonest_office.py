@@ -250,8 +250,9 @@ def use_what_no_partner_sees(network):
 
 
 def call_consumption_feed_in(network):
-    point, next_day = network.read_term(BEN).meter, day(network.number + 1)
-    network.office.require(network.office.build_readings(BEN, next_day, point, (), [1000] * 24))
+    # This day has no slots, which the running clock would settle with the false readings.
+    point = network.read_term(BEN).meter
+    network.office.require(network.office.build_readings(BEN, day(0), point, (), [1000] * 24))
     assert network.list_notices() == {(NoticeKind.NEW_PRODUCER, BEN)}
     network.approve("notices")
 
