@@ -20,6 +20,8 @@ class RunningJob:
         """Market time at which it started."""
         self.requests: list[Request] | None = None
         self.error: Exception | None = None
+        self.is_collected = False
+        """Whether the loop has seen its result."""
         self._started = time.monotonic()
         event_loop = asyncio.get_running_loop()
 

@@ -259,13 +259,19 @@ class Loop:
             running = self._jobs[key] = RunningJob(job, result.now_s, self.notify)
         if running.error is not None:
             self._note_error(result, job.what, running.error, party)
-        elif running.requests is None:
+        elif (requests := running.requests) is not None:
+            # A job may end just after its duty was called, and leave that duty something to send.
+            if not running.is_collected:
+                running.is_collected = True
+                result.wait(0)
+            return requests
+        else:
             remaining_s = self._timeouts.job_s - running.elapsed_s
             if remaining_s > 0:
                 result.wait(remaining_s)  # a stepped clock must not jump past the solver's window
             else:
                 result.failures[f"{job.what}: no result after {self._timeouts.job_s:g} s"] = party
-        return running.requests or ()
+        return ()
 
     def _apply_standby(self, requests: _Batch, result: _Round) -> _Batch:
         """Drop the requests of role duties while this node is on standby for another node."""
