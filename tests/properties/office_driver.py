@@ -743,6 +743,7 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
         if not render:
             stack.enter_context(patch("gridpact.community.periods.pdf_files.write_pdf", fake_pdf))
         sequence, history = kind(seed, Path(home), counts), []
+        accounts = getattr(sequence, "accounts", None) or AccountChecker(sequence.folder)
         try:
             for _ in range(kind.steps):
                 event = sequence.rng.choice(sequence.list_events())
@@ -750,9 +751,9 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
                 sequence.pass_time()
                 event()
                 sequence.check_step()
-                sequence.accounts.check()
+                accounts.check()
             sequence.finish()
-            sequence.accounts.check()
+            accounts.check()
         except Exception as error:
             error.add_note(f"seed {seed}, after: {', '.join(history)}")
             for line in sequence.log:
