@@ -111,7 +111,7 @@ class Loss:
         self.left = {}
         """The content of each file that has left the office, by its name."""
         self.meanings = {}
-        """What each document number, message id and end-to-end id that has left stands for."""
+        """The file of each document number, message id and end-to-end id that has left."""
         self.twin = self.home / "twin"
         self.fault, self.is_ending = None, False
         with patch.object(keyfile, "Effort", lambda: CHEAP):

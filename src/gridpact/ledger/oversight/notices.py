@@ -59,7 +59,7 @@ _NO_MEMBERSHIP = Membership([], [], [])
 
 
 def has_oversight(rules: Rules, state: StateReader) -> bool:
-    """Return whether the office has partners that are told of its changes."""
+    """Return whether the office has partners that get notices of its changes."""
     return rules_version(rules, state) >= OVERSIGHT_SINCE and separates_duties(rules, state)
 
 

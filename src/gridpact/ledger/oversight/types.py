@@ -72,7 +72,7 @@ class Provenance(Wire, frozen=True):
 
 
 class NoticeKind(IntEnum):
-    """A change by the office that moves money, and of which the partners are told."""
+    """A change by the office that moves money, and that raises a notice."""
 
     NEW_PRODUCER = 1
     BACKDATED_MEMBERSHIP = 2

@@ -1,4 +1,4 @@
-"""Partners are told of the office's changes that move money, and of no ordinary ones."""
+"""Changes that move money raise a notice, and ordinary ones do not."""
 
 import pytest
 from msgspec.structs import replace

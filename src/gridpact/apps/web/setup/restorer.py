@@ -77,7 +77,7 @@ class Attempt:
 
 @dataclass
 class RestoreResult:
-    """What the holder of the link must know once the records are in place."""
+    """The result of a restore, for the holder of the setup link."""
 
     name: str
     findings: list[Finding]

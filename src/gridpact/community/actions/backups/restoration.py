@@ -83,7 +83,7 @@ class Restoration:
 
     @property
     def summary(self) -> Message:
-        """What the records contain."""
+        """A summary of the records."""
         none = Message("none", context="no such document or file")
         return Message(
             "{name}, with {count} member. Last document: {number}. Last file for the bank: {file}.",
