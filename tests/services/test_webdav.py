@@ -201,7 +201,6 @@ def fail_before_upload(folder, number, fail, *, is_silent):
                 fail()
                 if is_silent:
                     patch.setattr(types, "TIMEOUT_S", SHORT_TIMEOUT_S)
-                    storage._client.timeout = SHORT_TIMEOUT_S
             write(storage, path, data)
 
     with pytest.MonkeyPatch.context() as patch:
