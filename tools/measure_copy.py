@@ -13,6 +13,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import date, timedelta
+from multiprocessing import get_context
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
@@ -110,6 +111,15 @@ def change_address(session: Session, street: str) -> None:
 
 def time_monthly_run(name: str, session: Session) -> None:
     """Issue and send the last month's documents, and write its SEPA files."""
+    # In one process, only the first run would load the fonts and libraries.
+    process = get_context("fork").Process(target=_time_monthly_run, args=(name, session))
+    process.start()
+    process.join()
+    if process.exitcode:
+        raise SystemExit(process.exitcode)
+
+
+def _time_monthly_run(name: str, session: Session) -> None:
     period = f"{session.today - timedelta(1):%Y-%m}"
     folder = session.office.folder
     with print_times(name), lock_folder(folder), follow_target(folder), print_copies():
@@ -138,7 +148,6 @@ def measure_copy(built: Path, last_day: date, readings: bytes) -> None:
             change_address(session, f"New Street {number}")
             with print_bytes("change of address", server), print_times("change of address"):
                 update_target(folder)
-        # This run comes first, so it also pays for loading the fonts and libraries.
         with print_bytes("monthly run", server):
             time_monthly_run("monthly run with a target", session)
         update_target(folder)

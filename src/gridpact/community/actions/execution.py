@@ -31,6 +31,7 @@ from gridpact.community.payments.reconciliation import check_ledger_behind
 from gridpact.community.views.office_copy import (
     UNCONFIRMED,
     is_copy_required,
+    list_held_back,
     require_current_office,
 )
 from gridpact.core.codec import sha256
@@ -140,7 +141,8 @@ def make_plan(action: Action[Preview, Result], session: Session, seen: str = "")
     """
     detect_older_records(session.office.folder)
     require_current_office(session.office.folder)
-    if action.hands_out_files:  # The target may be back since the files were held back.
+    # The target may be back since the files were held back.
+    if action.hands_out_files and list_held_back(session.office.folder):
         update_target(session.office.folder)
     if action.finishes_first and session.office.has_pending:
         session.office.finish(session.key)

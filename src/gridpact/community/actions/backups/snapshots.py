@@ -6,6 +6,7 @@ import json
 import shutil
 import sqlite3
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import IO, NamedTuple
@@ -147,15 +148,19 @@ class _Reader(NamedTuple):
         changed = [name for name, stamp in stamps.items() if not self.writer.has_file(name, stamp)]
         damaged = {name for name in self.writer.list_earlier() if self._is_lost(name, stamps)}
         unrecorded = self._list_unrecorded(changed)
-        for name in changed:
-            stamp = _UNRECORDED if name in unrecorded else stamps[name]
-            # Only the partners' copy has a reader who must not see logins.
-            is_office_only = self.is_included is is_record and name in OFFICE_ONLY
-            try:
-                with self._open(name) as file:
-                    self.writer.add_file(name, stamp, file, is_office_only=is_office_only)
-            except _DamageError:
-                damaged.add(name)
+        # The databases come last, the ledger as the largest of all, to give their checks time.
+        changed.sort(key=lambda name: (is_database(name), is_ledger(name)))
+        with self._copy_databases([*filter(is_database, changed)]) as copies:
+            for name in changed:
+                stamp = _UNRECORDED if name in unrecorded else stamps[name]
+                # Only the partners' copy has a reader who must not see logins.
+                is_office_only = self.is_included is is_record and name in OFFICE_ONLY
+                try:
+                    path = copies[name].result() if name in copies else self.folder / name
+                    with self._open(name, path) as file:
+                        self.writer.add_file(name, stamp, file, is_office_only=is_office_only)
+                except _DamageError:
+                    damaged.add(name)
         if {*COUPLED, _GENESIS}.isdisjoint(damaged):
             deleted = [name for name in self.writer.list_earlier() if name not in stamps]
             damaged.update(self._list_contradictions(changed + deleted))
@@ -199,15 +204,22 @@ class _Reader(NamedTuple):
         return is_outgoing(name) and not self.writer.has_file(name, _UNRECORDED)
 
     @contextmanager
-    def _open(self, name: str) -> Iterator[IO[bytes]]:
-        """Yield a checked file; for a database, a temporary and consistent copy."""
+    def _copy_databases(self, names: list[str]) -> Iterator[dict[str, Future[Path]]]:
+        """Make consistent, checked and temporary copies in a thread; SQLite releases the GIL."""
         with ExitStack() as stack:
-            path = self.folder / name
-            if is_database(name):
-                shutil.rmtree(self.scratch, ignore_errors=True)  # left by a killed program
-                self.scratch.mkdir()
-                stack.callback(shutil.rmtree, self.scratch)
-                path = self._copy_database(name)
+            shutil.rmtree(self.scratch, ignore_errors=True)  # left by a killed program
+            self.scratch.mkdir()
+            stack.callback(shutil.rmtree, self.scratch)
+            pool = stack.enter_context(ThreadPoolExecutor(1))
+            yield {
+                name: pool.submit(self._copy_database, name, self.scratch / str(number))
+                for number, name in enumerate(names)
+            }
+
+    @contextmanager
+    def _open(self, name: str, path: Path) -> Iterator[IO[bytes]]:
+        """Yield a checked file."""
+        with ExitStack() as stack:
             try:
                 file = stack.enter_context(path.open("rb"))
                 self._check(name, file)
@@ -230,8 +242,8 @@ class _Reader(NamedTuple):
             json.load(file)
         file.seek(0)
 
-    def _copy_database(self, name: str) -> Path:
-        source, path = self.folder / name, self.scratch / "copy"
+    def _copy_database(self, name: str, path: Path) -> Path:
+        source = self.folder / name
         # SQLite takes an emptied file for a new database.
         if not source.stat().st_size and self.writer.has_content(name):
             raise _DamageError

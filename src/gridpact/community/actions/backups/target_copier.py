@@ -38,6 +38,7 @@ from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, verbatim
 from gridpact.node.office_copy.encryption import CopyWriter, seal_box
 from gridpact.node.office_copy.heads import Head, SignedHead, encode_for_signing
+from gridpact.node.office_copy.status import read_revision
 from gridpact.node.office_copy.store import (
     GENERATION_DAYS,
     SEALED,
@@ -157,7 +158,10 @@ def _update(
     is_same = False
     if last is not None and note is not None and note.heads[0] == last.position:
         with suppress(FileNotFoundError):
-            is_same = note.fingerprint == _compute_fingerprint(stamp_records(folder, is_kept))
+            # Another revision spares the look at every file.
+            is_same = note.revision == read_revision(folder) and (
+                note.fingerprint == _compute_fingerprint(stamp_records(folder, is_kept))
+            )
     if is_same and not checks:
         return True
     with _open_target(folder, choice) as (_, remote):
