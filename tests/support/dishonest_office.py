@@ -9,6 +9,7 @@ from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
 from gridpact.core.model import AccountMode, Bill, Party, Verdict
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.days.types import (
+    BillDay,
     Charge,
     DayEnergy,
     DocumentCount,
@@ -87,14 +88,23 @@ class DishonestOffice:
         energy = DayEnergy(version, [PointEnergy(point, [*taken_wh], [*given_wh], [], [], [])])
         return Kind.DAY_ENERGY, ReportDay(MARKET, member, str(day), version), energy
 
-    def issue(self, member, period, charged_nano):
-        """Close a bill with one document that has a charge on top, and return the verdict."""
-        number = (self.read(count_key(MARKET), DocumentCount) or DocumentCount(0)).issued + 1
-        bill = self.read(bill_key(member, period), Bill)
-        document = IssuedDocument(bytes(32), (bill.total_nano if bill else 0) - charged_nano)
-        issued = Issued(number, [Charge("VAT", -charged_nano)], [document])
-        body = IssueDocuments(MARKET, member, period, number, 0)
-        return self.attempt((Kind.ISSUE_DOCUMENTS, body, issued))[0]
+    def issue(self, *charges):
+        """Close bills with one document each, of which only the last may be rejected.
+
+        Args:
+            charges: for each a member, the amount on top of its bill, and the period. Without a
+                period, the document has no bill.
+        """
+        count = self.read(count_key(MARKET), DocumentCount) or DocumentCount(0)
+        transactions = []
+        for number, (member, charged_nano, *periods) in enumerate(charges, count.issued + 1):
+            period = periods[0] if periods else f"extra-{number}"
+            bill = self.read(bill_key(member, period), Bill)
+            document = IssuedDocument(bytes(32), (bill.total_nano if bill else 0) - charged_nano)
+            issued = Issued(number, [Charge("VAT", -charged_nano)], [document])
+            body = IssueDocuments(MARKET, member, period, number, 0)
+            transactions.append((Kind.ISSUE_DOCUMENTS, body, issued))
+        return self.attempt(*transactions)
 
 
 def build_member(name):
@@ -107,8 +117,12 @@ def build_meter(owner, name):
     return Kind.REGISTER_METER, RegisterMeter(name, INVENTED_KEY.public, owner, name, 0), None
 
 
-def build_term(point, since, until):
-    return Participation(point, midnight_s(str(since)), midnight_s(str(until)), 100, 0)
+def build_term(point, since, until, percent=100):
+    return Participation(point, midnight_s(str(since)), midnight_s(str(until)), percent, 0)
+
+
+def build_billing(day, period):
+    return Kind.BILL_DAY, BillDay(MARKET, str(day), period, 0), None
 
 
 def build_membership(member, *terms):

@@ -6,7 +6,13 @@ corrections arrive on the day after that.
 
 import pytest
 from msgspec.structs import replace
-from tests.properties.test_allowance_corrections import FINE_NANO, PRICE_NANO, Reading, Story
+from tests.properties.test_allowance_corrections import (
+    FINE_CAP_NANO,
+    FINE_NANO,
+    PRICE_NANO,
+    Reading,
+    Story,
+)
 from tests.support.ledger_harness import DAY, MARKET, SLOT
 from tests.support.scheme_bench import MEMBERS
 
@@ -104,6 +110,15 @@ def test_the_amounts_of_an_ended_day_stay(day, balances):
     story.set_membership("ann", LEFT)
     story.bill(FIRST)
     assert story.list_balances() == balances
+
+
+def test_a_changed_membership_causes_or_refunds_at_most_the_highest_fine():
+    story = January(ann_wh=100_000, shares_fines=0, ann_span=LEFT)
+    for _ in range(2):
+        story.set_membership("ann", ALWAYS)
+        assert story.list_balances() == [-FINE_CAP_NANO, 0, 0]
+        story.set_membership("ann", LEFT)
+        assert story.list_balances() == [0, 0, 0]
 
 
 def test_amounts_wait_for_a_day_to_bill_them_on():

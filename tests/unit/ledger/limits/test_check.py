@@ -353,6 +353,24 @@ def test_fees_are_explained_for_each_metering_point_of_a_member_with_one_meter(l
         check.time_s += 30 * DAY_S
 
 
+@pytest.mark.parametrize(("later_days", "months"), [(0, 14), (17, 15)])
+def test_fees_are_explained_for_400_days_and_20_points_once_in_330_days(later_days, months):
+    ledger = Ledger(rules=8)
+    fee = MemberFee("meter", "Meter", FeeBasis.METER_MONTH, [FeeRate("2020-01-01", 10**6)])
+    adopt_policy(ledger, SLOT, fees=FeeTable([fee]), limit_nano=0)
+    points = [Participation(f"ann.point{number}", 0, 2**40, 100, 0) for number in range(25)]
+    draft = ledger.read()
+    draft.put(membership_key("ann", MARKET), Membership(points, [], []))
+    check = LimitCheck(ledger.genesis, draft, SLOT + later_days * DAY_S, lambda _: ())
+    assert (issue(check, -20 * months), issue(check, -1)) == ([], [-1])
+    check.time_s += 329 * DAY_S
+    assert issue(check, -21) == [-21]
+    check = LimitCheck(ledger.genesis, draft, SLOT + later_days * DAY_S, lambda _: ())
+    assert issue(check, -20 * months) == []
+    check.time_s += 330 * DAY_S
+    assert issue(check, -20 * 14) == []
+
+
 def add_penalties(bill, penalties=0, fees=0) -> Bill:
     amounts = {"lost_deposits_nano": penalties * UNIT, "fees_nano": fees * UNIT}
     return replace(bill, total_nano=bill.total_nano + sum(amounts.values()), **amounts)

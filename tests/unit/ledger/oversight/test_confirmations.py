@@ -244,6 +244,15 @@ def test_a_shared_day_is_checked_like_a_traded_one(bench):
     assert bench.value(provenance_key(PERIOD), Provenance) == expected
 
 
+def test_a_day_before_the_market_may_cost_50_cents_however_low_the_retail_price_is():
+    bench = WitnessBench(terms=replace(FILE_TERMS, retail_micro_per_kwh=200_000))
+    bench.import_file(FILE, day=SHARED_DAY)
+    bench.accept(bench.confirm(day=SHARED_DAY))
+    for price, verdict in ((500_001, Verdict.PRICE_OUT_OF_BAND), (500_000, OK)):
+        body = SettleDay(MARKET, SHARED_DAY, PERIOD, price, price, 0, 0)
+        assert bench.apply(Kind.SETTLE_DAY, body) == verdict
+
+
 def test_a_daily_bill_cannot_be_invoiced_in_place_of_the_period(bench):
     bench.finish_day()
     issued = Issued(1, [], [IssuedDocument(bytes(32), bench.bill("ann").total_nano)])
