@@ -87,7 +87,7 @@ def _read_applicant(form: Form, settings: Settings, context: RequestContext) -> 
     fields |= {key: form.read_text(key) for key in ("iban", "holder", "plant")}
     directions: dict[str, tuple[str, str]] = {}
     for direction in ("consumption", "generation"):
-        if point := _read_point(form, direction, settings.country):
+        if point := _read_point(form, direction, settings):
             directions[key_of(point)] = point, "both" if key_of(point) in directions else direction
     if not directions:
         form.reject("consumption", Message("Enter at least one metering point."))
@@ -105,14 +105,20 @@ def _read_applicant(form: Form, settings: Settings, context: RequestContext) -> 
     return fields
 
 
-def _read_point(form: Form, name: str, country: str) -> str:
+def _read_point(form: Form, name: str, settings: Settings) -> str:
     """Return a metering point. Applicants tend to enter the meter's serial number instead."""
     point = form.read_text(name, max_length=60)
-    if not point or country != "AT":
+    length, country = settings.local_rules.point_length, settings.country
+    if not (point and length):
         return point
     point = key_of(point).upper()
-    if not re.fullmatch("AT[0-9A-Z]{31}", point):
-        form.reject(name, Message("A metering point has 33 characters and begins with AT."))
+    if len(point) != length or not re.fullmatch(f"{country}[0-9A-Z]*", point):
+        text = Message(
+            "A metering point has {length} characters and begins with {country}.",
+            length=length,
+            country=country,
+        )
+        form.reject(name, text)
     return point
 
 

@@ -20,6 +20,7 @@ from gridpact.apps.web.request_context import (
     get_context,
 )
 from gridpact.apps.web.site import Part
+from gridpact.community.invoicing.tax_rules import choose_text
 from gridpact.community.views.launch import read_legal_details
 from gridpact.core.text.translation import Message
 from gridpact.core.units import SECONDS_PER_DAY
@@ -38,13 +39,6 @@ COOKIES = {
     TOAST: (Message("carries a confirmation to the next page"), TOAST_S),
 }
 """The purpose and the lifetime in seconds of each cookie that a community's site sets."""
-_AUTHORITIES = {
-    "AT": Message("You can complain to the Austrian Data Protection Authority (dsb.gv.at)."),
-    "DE": Message("You can complain to the data protection authority of your federal state."),
-    "CH": Message(
-        "You can turn to the Federal Data Protection and Information Commissioner (edoeb.admin.ch)."
-    ),
-}
 _ANY_AUTHORITY = Message("You can complain to the authority that supervises data protection.")
 
 
@@ -57,12 +51,14 @@ def show_legal_notice(request: WebRequest) -> Response[Any]:
 @get("/privacy", sync_to_thread=True)
 def show_privacy_page(request: WebRequest) -> Response[Any]:
     """List the personal data that the community stores, its recipients and retention periods."""
-    country = get_context(request).community.read().office.settings.country
+    context = get_context(request)
+    settings = context.community.read().office.settings
+    authority = choose_text(settings.local_rules.privacy_authority, context.translator.language)
     return _render(
         request,
         "legal/privacy.html",
-        has_gdpr=country in GDPR_COUNTRIES.split(),
-        authority=_AUTHORITIES.get(country, _ANY_AUTHORITY),
+        has_gdpr=settings.country in GDPR_COUNTRIES.split(),
+        authority=authority or _ANY_AUTHORITY,
         device_days=KEPT_S // SECONDS_PER_DAY,
         cookies=[
             (name, purpose, _describe_lifetime(lifetime_s))

@@ -189,7 +189,7 @@ _RIGHTS_TO_OBJECT = {
 
 def choose_law(settings: Settings) -> str:
     """Return the law under which a market makes new contracts, such as `de-42c`."""
-    return settings.contracts.law or {"AT": "at", "DE": "de-42c"}.get(settings.country, "general")
+    return settings.contracts.law or next(iter(settings.local_rules.contract_laws), "general")
 
 
 def choose_clauses(settings: Settings) -> str:

@@ -99,7 +99,7 @@ def list_duty_warnings(office: Office, person: Person) -> list[Message]:
 def list_community_duties(
     office: Office, people: Iterable[Person], plants_w: Mapping[str, int], days: Sequence[date]
 ) -> Iterator[Message]:
-    """Warn an Austrian energy community whose plants, or a member's, are above the limit.
+    """Warn an energy community whose plants, or a member's, are above its statute's limit.
 
     Source: [ELWG], § 66 (3), § 67 (8) and § 69 (1). Ours: the statute does not say whether
     members' plants count as the community's, so they are added up.
@@ -109,8 +109,9 @@ def list_community_duties(
         days: the days whose feed-in gives a lower bound for plants without a registered power.
     """
     day = days[-1] if days else clock.today(office)
-    limits = next((row for row in reversed(LIMITS["at"]) if row.first_day <= day), None)
-    if limits is None or office.settings.country != "AT":
+    dated = LIMITS.get(office.settings.local_rules.community_duties, [])
+    limits = next((row for row in reversed(dated) if row.first_day <= day), None)
+    if limits is None:
         return
     first_day = days[0] if days else day
     sizes = [

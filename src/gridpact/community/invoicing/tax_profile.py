@@ -13,6 +13,7 @@ from msgspec import Meta
 
 from gridpact.community.invoicing.tax_rules import (
     Example,
+    LocalRules,
     RequiredFields,
     Requirement,
     VatRule,
@@ -23,10 +24,11 @@ from gridpact.community.invoicing.types import Vat
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
+from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterator, Mapping
 
 PROFILES = Path(__file__).parent / "profiles"
 DEFAULT_STATUS = "private"
@@ -52,6 +54,7 @@ class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Highest plausible fee, in the currency."""
     qr_bill: bool = False
     """Whether invoices and reminders have a Swiss QR-bill."""
+    local: LocalRules = LocalRules()
 
     def get_status(self, name: str) -> VatStatus:
         """Return a VAT status.
@@ -114,7 +117,7 @@ class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
 @cache
 def load_shipped_profiles() -> dict[str, TaxProfile]:
     """Return the profiles that come with gridpact, by country."""
-    profiles = (_decode(path) for path in sorted(PROFILES.glob("*.toml")))
+    profiles = (_decode(read_toml(path), path) for path in sorted(PROFILES.glob("*.toml")))
     return {profile.country: profile for profile in profiles}
 
 
@@ -136,23 +139,37 @@ def get_shipped_profile(country: str) -> TaxProfile:
     return profiles[country]
 
 
+def get_local_rules(country: str) -> LocalRules:
+    """Return the local rules in a country's shipped profile, or the defaults if there is none."""
+    profile = load_shipped_profiles().get(country)
+    return profile.local if profile else LocalRules()
+
+
 def read_profile(path: Path) -> TaxProfile:
-    """Read and check a user's own profile.
+    """Read and check a user's own profile. Local rules that it omits are those of its country.
 
     Raises:
         InputError: the file is unreadable, incomplete or contradicts itself.
     """
-    profile = _decode(path)
+    table = read_toml(path)
+    if isinstance(local := table.get("local", {}), dict):
+        shipped = get_local_rules(str(table.get("country")))
+        table["local"] = msgspec.structs.asdict(shipped) | local
+    profile = _decode(table, path)
     errors = [*_check_currency(profile), *_check_statuses(profile), *_check_references(profile)]
+    try:
+        parse_zone(profile.local.time_zone or "UTC")
+    except ValueError as error:
+        errors.append(("local.time_zone", error.args[0]))
     errors = errors or list(_check_examples(profile))
     if errors:
         raise InputError([Problem(f"{path.name}, {key}", message) for key, message in errors])
     return profile
 
 
-def _decode(path: Path) -> TaxProfile:
+def _decode(table: Mapping[str, object], path: Path) -> TaxProfile:
     try:
-        return msgspec.convert(read_toml(path), TaxProfile)
+        return msgspec.convert(table, TaxProfile)
     except msgspec.ValidationError as error:
         raise InputError([Problem(path.name, str(error))]) from error
 

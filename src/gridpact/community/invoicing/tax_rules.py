@@ -1,4 +1,4 @@
-"""The rules of a tax profile: VAT by seller and buyer, and invoice details by amount and date."""
+"""The rules of a tax profile: VAT by seller and buyer, invoice details, and local rules."""
 
 from __future__ import annotations
 
@@ -107,6 +107,29 @@ class RequiredFields(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
             Requirement(seller=self.seller, stops=True, law=self.law),
             Requirement(buyer=self.buyer, above=self.buyer_above, stops=True, law=self.law),
         ]
+
+
+class LocalRules(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
+    """A country's rules apart from VAT. With the defaults, nothing is assumed or checked."""
+
+    time_zone: str = ""
+    """Default time zone of a new community."""
+    point_length: Annotated[int, Meta(ge=0, le=60)] = 0
+    """Characters of a metering point's name, which begins with the country's code."""
+    post_code_digits: Annotated[int, Meta(ge=0, le=20)] = 0
+    """Digits of a postcode, in a country where it can begin with a zero."""
+    vat_id_example: str = ""
+    """A well-formed VAT id. With it, the id of a domestic seller who charges VAT is checked."""
+    contract_laws: list[Literal["at", "de-42c", "de-42b"]] = []
+    """The statutes under which members can sell to each other; the first is the default."""
+    community_duties: Literal["", "at"] = ""
+    """The statute that gives a community with large plants the duties of a supplier."""
+    eda: bool = False
+    """Whether grid operators take requests through the EDA platform."""
+    lasting_provisional_values: bool = False
+    """Whether some grid operators never replace provisional values with final ones."""
+    privacy_authority: dict[str, str] = {}
+    """The privacy page's sentence on the supervisory authority, by language."""
 
 
 class Example(msgspec.Struct, forbid_unknown_fields=True, frozen=True):

@@ -6,13 +6,17 @@ and raised together, each with its row.
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.invoicing import Mandate, Party
-from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS, TaxProfile, get_shipped_profile
+from gridpact.community.invoicing.tax_profile import (
+    DEFAULT_STATUS,
+    TaxProfile,
+    get_local_rules,
+    get_shipped_profile,
+)
 from gridpact.community.member_types import Holding, Member, count_unused_numbers, key_of
 from gridpact.community.membership import cells
 from gridpact.community.membership.column_mapping import (
@@ -235,6 +239,7 @@ class MemberReader:
         self, country: str, profile: TaxProfile, has_vat_id: bool, warnings: list[Message]
     ) -> None:
         self._country, self._has_vat_id, self._warnings = country, has_vat_id, warnings
+        self._profile = profile
         self._reverse_charged = {
             name for name, rule in profile.vat.items() if rule.category == "AE"
         }
@@ -277,10 +282,12 @@ class MemberReader:
         mandate, delivers = self._read_mandate(party, rows), any(item.gives for item in active)
         statuses = read_statuses(name, rows, self._statuses)
         timeline = statuses or self._infer_vat_status(party, rows, delivers=delivers)
-        if party.country == "DE" and re.fullmatch(r"\d{4}", party.post_code):
+        is_domestic = party.country == self._profile.country
+        rules = self._profile.local if is_domestic else get_local_rules(party.country)
+        if party.post_code.isdecimal() and len(party.post_code) == rules.post_code_digits - 1:
             self._warnings.append(
                 Message(
-                    "The postcode {postcode} of {name} has only four digits. If a leading zero "
+                    "The postcode {postcode} of {name} has one digit too few. If a leading zero "
                     "was lost, format the column as text and enter it again.",
                     postcode=party.post_code,
                     name=name,

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import date
 from typing import TYPE_CHECKING
 
-from stdnum.ch import vat as swiss_vat
+from stdnum.util import get_cc_module
 
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.tax_rules import choose_text
@@ -33,7 +33,7 @@ def check_taxes(documents: Sequence[Document], settings: Settings) -> list[Findi
     """Return the doubtful VAT statuses and the missing details of drafts, each once."""
     doubts = dict.fromkeys(text for item in documents for text in _list_doubts(item, settings))
     gaps = dict.fromkeys(text for item in documents for text in _list_gaps(item, settings))
-    numbers = dict.fromkeys(filter(None, map(_check_swiss_vat_id, documents)))
+    numbers = dict.fromkeys(filter(None, (_check_vat_id(item, settings) for item in documents)))
     return [
         *list_findings("vat_id_invalid", Level.CONFIRM, numbers),
         *list_findings("vat_status_doubtful", Level.CONFIRM, doubts),
@@ -41,17 +41,21 @@ def check_taxes(documents: Sequence[Document], settings: Settings) -> list[Findi
     ]
 
 
-def _check_swiss_vat_id(document: Document) -> Message | None:
-    """Find a number that does not show the seller's entry in the VAT register (Art. 26 MWSTG)."""
+def _check_vat_id(document: Document, settings: Settings) -> Message | None:
+    """Find a number that does not show the seller's entry in the VAT register."""
     seller, is_taxed = document.seller, any(line.vat.rate_permille for line in document.lines)
-    is_swiss = document.community.country == seller.country == "CH"
-    if not (is_swiss and is_taxed and seller.vat_id) or swiss_vat.is_valid(seller.vat_id):
+    example = settings.local_rules.vat_id_example
+    if not (example and is_taxed and seller.vat_id and seller.country == settings.country):
+        return None
+    checker = get_cc_module(seller.country, "vat")
+    if checker is None or checker.is_valid(seller.vat_id):
         return None
     return Message(
-        "{name} charges VAT, but {number} is not a Swiss VAT number. Check its digits, and write "
-        "it as in CHE-123.456.789 MWST.",
+        "{name} charges VAT, but {number} is not a valid VAT number. Check its digits, and write "
+        "it as in {example}.",
         name=seller.name,
         number=repr(seller.vat_id),
+        example=example,
     )
 
 

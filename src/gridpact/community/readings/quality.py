@@ -152,9 +152,9 @@ def explain_wait_for_final_values(
         )
     )
     remedies = [remedy]
-    if office.settings.country == "CH":
+    if office.settings.local_rules.lasting_provisional_values:
         text = Message(
-            "Some Swiss grid operators mark every allocation as provisional, and never send a "
+            "Some grid operators mark every allocation as provisional, and never send a "
             "final one. If yours does, turn the setting off and leave it off."
         )
         remedies.append(text)

@@ -184,7 +184,7 @@ def _check_profile(settings: Settings) -> Iterator[tuple[str, Message]]:
                 ),
             )
     law = settings.contracts.law
-    if law not in {"", "general"} and not law.startswith(settings.country.lower()):
+    if law not in {"", "general", *settings.local_rules.contract_laws}:
         message = Message(
             "{law} is not a law of {country}; remove it",
             law=law,

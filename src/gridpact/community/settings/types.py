@@ -13,6 +13,7 @@ from gridpact.community.findings import Level
 from gridpact.community.invoicing.tax_profile import (
     DEFAULT_STATUS,
     TaxProfile,
+    get_local_rules,
     get_shipped_profile,
     load_shipped_profiles,
 )
@@ -28,6 +29,7 @@ from gridpact.energy.tables.calendar import FIRST_DATE, parse_zone
 if TYPE_CHECKING:
     from datetime import tzinfo
 
+    from gridpact.community.invoicing.tax_rules import LocalRules
     from gridpact.ledger.rules.terms import TermsHistory
 
 SHARING = "sharing"
@@ -209,6 +211,11 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         shipped = load_shipped_profiles()
         own = shipped.get(self.country)
         return self.tax_profile or (own if own and own.currency == self.currency else shipped["AT"])
+
+    @property
+    def local_rules(self) -> LocalRules:
+        """The country's rules apart from VAT. Unlike `general_profile`, it borrows no others."""
+        return self.tax_profile.local if self.tax_profile else get_local_rules(self.country)
 
     @property
     def zone(self) -> tzinfo:

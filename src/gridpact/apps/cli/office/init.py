@@ -30,8 +30,8 @@ def init(
     time_zone: Annotated[
         str,
         typer.Option(
-            help="IANA time zone in which the community's days begin. With --country CH, the "
-            "default is Europe/Zurich."
+            help="IANA time zone in which the community's days begin. A tax profile that names "
+            "one replaces the default."
         ),
     ] = "Europe/Vienna",
     language: Annotated[str, typer.Option(help="Language of invoices, such as de or en.")] = "de",
@@ -117,8 +117,8 @@ def init(
             print_recovery_code(folder, new_code(aside / KEY, passphrase))
 
     source = command.get_parameter_source("time_zone")
-    if country == "CH" and source is not None and source.name == "DEFAULT":
-        time_zone = "Europe/Zurich"
+    if source is not None and source.name == "DEFAULT":
+        time_zone = profile.local.time_zone or time_zone
     settings = example(
         name,
         time_zone,

@@ -15,7 +15,7 @@ from gridpact.apps.web.office.settings.price_fields import (
     build_monthly_fee_field,
     build_price_groups,
 )
-from gridpact.community.invoicing.tax_profile import TaxProfile
+from gridpact.community.invoicing.tax_profile import TaxProfile, get_local_rules
 from gridpact.community.settings import CONTRACTS, ContractSettings
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message, Translator
@@ -34,8 +34,6 @@ STEPS = {
 """The last three steps follow the creation of the folder, and are served by the real site."""
 FORMS = ("community", "model", "bank", "prices", "access")
 TRADING = "trading"
-ZONES = {"AT": "Europe/Vienna", "CH": "Europe/Zurich", "DE": "Europe/Berlin"}
-"""Time zones of the countries with an included tax profile."""
 DEFAULTS = {
     "country": "AT",
     "vat": "small_business",
@@ -123,8 +121,9 @@ def build_groups(
 
 
 def _build_community_groups(translator: Translator) -> list[Group]:
-    zone = community.build_zone_field(ZONES["AT"])
-    zones = Choice({"": Message("That of the country"), **community.list_zones(ZONES["AT"])})
+    usual = get_local_rules(DEFAULTS["country"]).time_zone
+    zone = community.build_zone_field(usual)
+    zones = Choice({"": Message("That of the country"), **community.list_zones(usual)})
     identity = (
         community.NAME,
         community.build_country_field(translator),

@@ -15,7 +15,7 @@ from gridpact.apps.web import accounts, passwords
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.settings.fields import Group, list_fields, read_values
 from gridpact.apps.web.office.settings.market_fields import read_terms, reject_terms
-from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, ZONES, build_groups
+from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, build_groups
 from gridpact.community.actions.founding import Founding, create_trading_community, preview_terms
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.settings_file import edit_settings, parse_settings
@@ -118,7 +118,7 @@ class Wizard:
         form = Form(dict(self.values))
         groups = (group for step in FORMS for group in self.list_groups(step, translator))
         answers = {field.key: field.control.read(form, field.name) for field in list_fields(groups)}
-        zone = answers["time_zone"] or ZONES.get(self.profile.country, "")
+        zone = answers["time_zone"] or self.profile.local.time_zone
         return answers | {"time_zone": zone, "country": self.profile.country}
 
     def create(self, translator: Translator) -> SetupResult:
@@ -160,7 +160,7 @@ class Wizard:
                     self.profile = load_shipped_profiles()[form.values["country"]]
         except InputError as error:
             form.reject(OWN_PROFILE, Problem("", error.problems[0].message_source))
-        if not form.values.get("time_zone") and self.profile.country not in ZONES:
+        if not (form.values.get("time_zone") or self.profile.local.time_zone):
             form.reject("time_zone", Message("Choose one of the options."))
 
     def _write_settings(self, answers: dict[str, Any]) -> str:

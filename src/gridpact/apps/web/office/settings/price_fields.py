@@ -31,17 +31,11 @@ NOTICE_DAYS = Field(
     Number(0, NOTICE_DAYS_MAX, unit=DAYS),
     Message("For ending a contract or changing its price. Existing offers keep their period."),
 )
-_GERMAN_LAW = Field(
-    "contracts.law",
-    Message("Contract text for new offers"),
-    Choice(
-        {
-            "": Message("Over the public grid (§ 42c EnWG)"),
-            "de-42b": Message("Within one building (§ 42b EnWG)"),
-            "general": Message("General text, without a statute"),
-        }
-    ),
-)
+_LAWS = {
+    "de-42c": Message("Over the public grid (§ 42c EnWG)"),
+    "de-42b": Message("Within one building (§ 42b EnWG)"),
+    "general": Message("General text, without a statute"),
+}
 _SHARED, _DELIVERED = Message("Consumers pay"), Message("Producers receive")
 _TEXT = Message("Name on invoices")
 _CLOCK = r"([01]?[0-9]|2[0-3]):(00|15|30|45)"
@@ -78,7 +72,12 @@ def build_contract_groups(profile: TaxProfile) -> list[Group]:
         label=Message("Organiser's monthly fee"),
         hint=Message("For each member, without VAT. With 0, the organiser issues no invoices."),
     )
-    fields = (NOTICE_DAYS, fee, *((_GERMAN_LAW,) if profile.country == "DE" else ()))
+    fields, laws = [NOTICE_DAYS, fee], profile.local.contract_laws
+    if len(laws) > 1:
+        # The settings leave out the default, which is the first law.
+        choices = {"" if law == laws[0] else law: _LAWS.get(law, law) for law in (*laws, "general")}
+        label = Message("Contract text for new offers")
+        fields.append(Field("contracts.law", label, Choice(choices)))
     return [Group(Message("Contracts"), fields, note), _build_comparison_group(profile)]
 
 
