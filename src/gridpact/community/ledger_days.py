@@ -11,11 +11,13 @@ from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
     DayMarks,
+    GridPrices,
     MarkedEnergy,
     MemberDay,
     TimedPrices,
     day_key,
     energy_key,
+    grid_prices_key,
     join_marks,
     marks_key,
     member_day_key,
@@ -34,6 +36,11 @@ def settled_day(office: Office, day: date) -> CommunityDay | None:
 def settled_windows(office: Office, day: date) -> TimedPrices | None:
     """Return the prices by time of day at which a day was settled."""
     return office.value(timed_prices_key(MARKET, day.isoformat()), TimedPrices)
+
+
+def settled_grid_prices(office: Office, day: date) -> GridPrices | None:
+    """Return the prices at which a day's energy from and to the grid was settled."""
+    return office.value(grid_prices_key(MARKET, day.isoformat()), GridPrices)
 
 
 def energy_of(office: Office, member: str, day: date) -> MarkedEnergy | None:
@@ -56,10 +63,11 @@ def unsettled_days(office: Office) -> set[date]:
 
 def find_first_correctable_day(office: Office) -> date:
     """Return the day after the last one whose settlement is final."""
-    ended = list_ended_days(office)
+    ended = [day for day, sums in office.entries.days.items() if sums.ended]
     return ended[-1] + timedelta(days=1) if ended else FIRST_DATE
 
 
 def list_ended_days(office: Office) -> list[date]:
-    """Return the settled days that have ended, and so are final, in order."""
-    return [day for day, sums in office.entries.days.items() if sums.ended]
+    """Return the billed days that have ended, and so are final, in order."""
+    days = office.entries.days
+    return [day for day in filter(office.settings.bills_day, days) if days[day].ended]

@@ -13,6 +13,7 @@ from contextlib import closing
 from copy import copy
 from dataclasses import dataclass, field
 from datetime import date
+from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_query
@@ -31,7 +32,7 @@ from gridpact.community.witness_rules import find_keyless_witness, get_billed_da
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Clock, Party, Verdict
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Plain
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.oversight.pending import list_pending_days
@@ -263,7 +264,16 @@ class Office:
         return IndexedView(self.genesis, self.entries)
 
     def _check_calendar(self) -> None:
-        errors = self.settings.calendar.check_closed(_read_closed_periods(self.folder))
+        settings, closed = self.settings, _read_closed_periods(self.folder)
+        errors = list(settings.calendar.check_closed(closed))
+        if days := [
+            settings.days_of(name)[0] for name in filterfalse(settings.bills_period, closed)
+        ]:
+            text = Message(
+                "The first billed day cannot be after {day}, because that day is invoiced already.",
+                day=Plain(min(days)),
+            )
+            errors.append(text)
         if problems := [Problem(SETTINGS, text) for text in errors]:
             raise InputError(problems)
 

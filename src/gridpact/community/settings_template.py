@@ -7,6 +7,7 @@ name = {name}
 time_zone = {time_zone}
 language = {language}          # of invoices: "de", "en" or one that you translate
 {billing}
+# first_billed_day = 2026-07-01  # if another program has billed the periods before this day
 payout_after_collection = false  # true: pay out only once the direct debits are booked
 minimum_amount = 0       # a smaller amount due is carried forward to the next document
 {market}
@@ -23,6 +24,7 @@ street = ""
 post_code = ""
 town = ""
 {accounts}
+account_holder = ""      # if the bank has another name than the community's
 email = ""
 
 [mail]                   # for `gridpact community send`

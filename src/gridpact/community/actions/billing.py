@@ -138,7 +138,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         yield from check_facts(office, self.period)
         day_before = settings.days_of(self.period)[0] - timedelta(1)
         earlier = settings.period(day_before)
-        is_settled = settled_day(office, day_before) is not None
+        is_settled = settings.bills_day(day_before) and settled_day(office, day_before) is not None
         if is_settled and not (read_bills(office, earlier) or mode.is_before_start(earlier)):
             text = Message(
                 "{period} is not billed yet. Usually the earlier period comes first.",

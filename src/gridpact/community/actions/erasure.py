@@ -22,6 +22,7 @@ from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.predecessors import erase_from_predecessors
 from gridpact.community.membership.preferences import erase_preferences
 from gridpact.community.office import LEDGER, Task
+from gridpact.community.payments.ledger_balances import require_ledger_balance
 from gridpact.community.periods.day_endings import plan_endings
 from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.readings.copies import erase_copies
@@ -77,6 +78,8 @@ def forget(office: Office, name: str, key: SigningKey, today: date | None = None
             Problem(person.member.name, text) for text in list_obstacles(office, person, today)
         ]:
             raise build_stop("erasure_blocked", obstacles)
+        if office.settings.first_billed_day:
+            require_ledger_balance(office, key, person.id)
         office.write(plan_endings(list_days_to_end(office, person, today)), key)
         with read_ledger(ledger) as view:
             retain_sales(office.folder, view, person)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from datetime import date
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -27,8 +28,6 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from datetime import date
-
     from gridpact.community.office import Office
 
 
@@ -51,7 +50,7 @@ class SaveSettings(Action[list[str], int]):
 
     def apply(self, session: Session, preview: list[str]) -> ActionOutcome[int]:
         """Store the settings, and settle the unbilled days that get another price."""
-        office = session.office
+        office, before = session.office, session.office.settings.first_billed_day
         days = save_settings(office, self.settings, session.key, session.progress)
         keys = list(preview)
         for table, password in (("mail", self.mail_password), ("mailbox", self.mailbox_password)):
@@ -64,6 +63,13 @@ class SaveSettings(Action[list[str], int]):
         findings = [*get_mode(office).check_prices(), *check_vat(office)] if has_new_vat else []
         if any(key.startswith(("fees.", "prices.fee_per_month")) for key in keys):
             findings = [*findings, *check_fees(office)]
+        if before and (office.settings.first_billed_day or date.min) < before:
+            text = Message(
+                "Periods before {day} are now offered for billing. Bill only those that the other "
+                "program has not billed.",
+                day=before,
+            )
+            findings.append(Finding("earlier_periods_offered", Level.WARNING, text))
         return ActionOutcome(days, summary if keys else Message("Nothing has changed."), findings)
 
 

@@ -48,6 +48,11 @@ def check_contract_members(
             for row in person.member.points
         )
     ]
+    own = Message(
+        "With contracts, every seller and buyer needs invoices, so nothing can be community-owned. "
+        "Enter it as an ordinary member."
+    )
+    problems += (Problem(person.member.name, own) for person in people if person.member.is_own)
     if problems := [*problems, *_check_metering_points(office, known, people)]:
         raise InputError(problems)
 
@@ -71,7 +76,7 @@ def list_contract_obstacles(office: Office, person: Person) -> Iterator[Message]
         for key in office.entries.bills
         if parse_seller(key.name) == person.id and key not in office.entries.issued
     }
-    if periods:
+    if periods := set(filter(office.settings.bills_period, periods)):
         yield Message(
             "The member's sales of {periods} are not invoiced. Close these months first.",
             periods=", ".join(sorted(periods)),

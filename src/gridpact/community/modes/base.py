@@ -146,7 +146,7 @@ class Mode(ABC):
 
     def get_first_day(self) -> date:
         """Return the first day that is billed; `date.min` if the readings decide that."""
-        return date.min
+        return self.office.settings.first_billed_day or date.min
 
     def is_before_start(self, period: str) -> bool:
         """Return whether a period is best left open, because nothing can be billed for it yet."""

@@ -99,6 +99,9 @@ class Trading(Mode):
         return SitePlan(tasks, buses, instructions, [*warnings, *notes])
 
     def get_first_day(self) -> date:
+        return max(super().get_first_day(), self._get_first_settled_day())
+
+    def _get_first_settled_day(self) -> date:
         first_trading_day = date.fromisoformat(self.office.terms.terms[0].first_day)
         return min(first_trading_day, self.office.settings.sharing_from or date.max)
 
@@ -140,7 +143,7 @@ class Trading(Mode):
         return {name: present[name] for name in names if name in present}
 
     def list_move_settings(self, first_day: date) -> dict[str, object]:
-        return {"sharing_from": min(first_day, self.get_first_day())}
+        return {"sharing_from": min(first_day, self._get_first_settled_day())}
 
     def describe_move(self, first_day: str) -> Iterable[str]:
         yield f"days that are not traded before {first_day} are shared pro rata"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import contextmanager
+from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.bank import WRITTEN_OFF, Entry, State
@@ -24,7 +25,7 @@ from gridpact.community.payments.approvals import (
     withdraw_requests,
 )
 from gridpact.community.payments.balances import entries_of, read_owners
-from gridpact.community.payments.other_items import read_opening_balances
+from gridpact.community.payments.other_items import read_opening_balances, read_shares
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.unbilled_amounts import sum_unbilled_nano
 from gridpact.core.model import Clock
@@ -32,7 +33,6 @@ from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.kernel.key_parts import BillKey
 from gridpact.ledger.limits.types import Purpose, requests_key
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
@@ -49,6 +49,7 @@ if TYPE_CHECKING:
 BY_BANK = "by the community's bank account"
 IN_CASH = "in cash"
 DIRECTLY = "between buyer and seller"
+ELSEWHERE = "billed by another program"
 ADJUSTED = "adjustment"
 """Notes on the ledger's deposits and payouts that say how the money was paid."""
 
@@ -70,6 +71,13 @@ def update_ledger_balances(office: Office, key: SigningKey) -> None:
     foreign = sum_foreign_bookings(office) if members else {}
     members = [member for member in members if member not in foreign]
     withdraw_requests(office, key, Purpose.PAYMENT, members, excesses)
+
+
+def require_ledger_balance(office: Office, key: SigningKey, member: str) -> None:
+    """Update the ledger's balances; raise InputError if one member's waits for an approval."""
+    tasks = _list_tasks(office, entries_of(office))
+    require_approval(office, key, [task for task in tasks if task.body == Deposit(member, 0)])
+    update_ledger_balances(office, key)
 
 
 def follow_booking(office: Office, key: SigningKey, *, is_new: bool) -> None:
@@ -94,7 +102,7 @@ def check_manual_bookings(office: Office, cents: Mapping[str, int], note: str) -
     texts = (
         Message(
             "{name}: the ledger has {amount} that the books lack, and this booking counts as "
-            "that amount. If it was a payment instead, book that too before you write SEPA files.",
+            "that amount. If it was a payment instead, book that too before you write bank files.",
             name=person.member.name,
             amount=Money(abs(repeated[person.id]), office.settings.currency),
         )
@@ -185,12 +193,16 @@ def _find_gaps(office: Office, entries: Mapping[int, Entry]) -> dict[str, _Gap]:
     members = read_member_numbers(office.folder) if office.has_partners else {}
     paid_nano: dict[str, int] = dict.fromkeys((*read_owners(office).values(), *members), 0)
     notes: dict[str, str] = defaultdict(lambda: BY_BANK)
+    billed_nano, is_billed = sum_unbilled_nano(office).copy(), cache(office.settings.bills_period)
+    for member, period, nano in _list_posted_bills(office):
+        billed_nano[member] += nano
+        # Such a bill counts as paid, because an opening balance has whatever is left of it.
+        if not is_billed(period):
+            paid_nano[member] = paid_nano.get(member, 0) - nano
+            notes[member] = ELSEWHERE
     for member, cents, note in _list_payments(office, entries):
         paid_nano[member] = paid_nano.get(member, 0) + cents * NANO_PER_CENT
         notes[member] = note
-    billed_nano = sum_unbilled_nano(office).copy()
-    for member, nano in _list_posted_bills(office):
-        billed_nano[member] += nano
     gaps = {}
     for member, nano in paid_nano.items():
         if (account := office.value(account_key(member), Account)) is None:
@@ -203,6 +215,12 @@ def _find_gaps(office: Office, entries: Mapping[int, Entry]) -> dict[str, _Gap]:
             own_nano = min(new_nano, missing_nano, key=abs) if new_nano * missing_nano > 0 else 0
         gaps[member] = _Gap(nano, own_nano, missing_nano - own_nano, notes[member])
     return gaps
+
+
+def sum_pending_nano(office: Office, member: str) -> int:
+    """Return the amount that the next update adds to a member's balance on the ledger."""
+    gap = _find_gaps(office, entries_of(office)).get(member)
+    return gap.own_nano if gap else 0
 
 
 def sum_foreign_bookings(office: Office) -> dict[str, int]:
@@ -254,6 +272,9 @@ def _list_payments(office: Office, entries: Mapping[int, Entry]) -> Iterator[tup
     owners, sellers = read_owners(office), {}
     for member, balance in read_opening_balances(office.folder).items():
         yield member, -balance.cents, OPENING_BALANCE
+    # The ledger knows one label for amounts without a document, which count against the limit.
+    for member, shares in read_shares(office.folder).items():
+        yield member, shares.totals["repaid"] - shares.totals["new"], OPENING_BALANCE
     for _, buyer, document in issued_documents(office):
         if document.organiser:
             seller = sellers[document.reference] = parse_issuer(document.number)
@@ -270,19 +291,20 @@ def _list_payments(office: Office, entries: Mapping[int, Entry]) -> Iterator[tup
                 yield sellers[reference], -cents, note
 
 
-def _list_posted_bills(office: Office) -> Iterator[tuple[str, int]]:
-    """Yield the member and total of each bill, counting each of the market's postings once."""
+def _list_posted_bills(office: Office) -> Iterator[tuple[str, str, int]]:
+    """Yield each bill's member, period and total, counting each of the market's postings once."""
     has_sellers = has_supply_contracts(office.market)
     corrections = [(key, note.change) for key, note in office.entries.credit_notes.items()]
-    for (member, name), bill in (*office.entries.bills.items(), *corrections):
+    for key, bill in (*office.entries.bills.items(), *corrections):
+        member, name = key
         # Slots post to daily bills, and billing a day copies those onto the period's.
         if day_key(MARKET, name) not in office.entries:
-            yield member, bill.total_nano
-        elif issued := office.entries.issued.get(BillKey(member, name)):  # not by the office
-            yield member, sum(charge.amount_nano for charge in issued.charges)
+            yield member, key.period, bill.total_nano
+        elif issued := office.entries.issued.get(key):  # not by the office
+            yield member, key.period, sum(charge.amount_nano for charge in issued.charges)
         if has_sellers and (seller := parse_seller(name)) and account_key(member) in office.entries:
-            yield seller, -bill.total_nano
+            yield seller, key.period, -bill.total_nano
     # The bills of an erased buyer are gone, but its sellers keep what they were credited.
-    for _, buyer, document in issued_documents(office):
+    for period, buyer, document in issued_documents(office):
         if document.organiser and account_key(buyer) not in office.entries:
-            yield parse_issuer(document.number), document.owed_cents * NANO_PER_CENT
+            yield parse_issuer(document.number), period, document.owed_cents * NANO_PER_CENT

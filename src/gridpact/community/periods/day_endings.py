@@ -6,6 +6,7 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.period_facts import read_period_facts
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.ledger.days.types import EndDay
@@ -51,6 +52,20 @@ def list_old_days(office: Office, today: date) -> list[date]:
     settings, issued = office.settings, office.issued_periods()
     limit = today - timedelta(days=settings.correction_days)
     return [day for day in office.open_days() if day < limit and settings.period(day) in issued]
+
+
+def list_history_days(office: Office, first_day: date) -> list[date]:
+    """Return the days before the first billed one that have not ended, whether settled or not."""
+    # A traded day can end only after `BILL_DAY`, which makes it an open day.
+    unsettled = (day for day in unsettled_days(office) if precedes_market(office, day))
+    settled = (day for day in office.open_days() if not office.settings.bills_day(day))
+    return sorted(day for day in {*unsettled, *settled} if day < first_day)
+
+
+def precedes_market(office: Office, day: date) -> bool:
+    """Return whether no market's terms hold on a day; always true if members do not trade."""
+    terms = office.terms.terms
+    return not terms or day.isoformat() < terms[0].first_day
 
 
 def plan_endings(days: Iterable[date]) -> list[Task]:

@@ -51,7 +51,7 @@ def silent_days(office: Office, people: Sequence[Person], new: Collection[date] 
     holdings = [holding for person in people for holding in person.member.holdings]
     return [
         day
-        for day in days_with_readings(office, new)
+        for day in filter(office.settings.bills_day, days_with_readings(office, new))
         if day not in read
         and settled_day(office, day) is None
         and any(holding.first_day <= day <= holding.last_day for holding in holdings)
@@ -62,7 +62,10 @@ def waiting_days(
     office: Office, people: Sequence[Person], days: Sequence[date]
 ) -> Iterator[Message]:
     """Describe each span of these days that cannot be settled for lack of readings."""
-    read = set(office.entries.list_days("energy"))
+    read, days = (
+        set(office.entries.list_days("energy")),
+        list(filter(office.settings.bills_day, days)),
+    )
     waiting = plan_settlement(office, people, days, {}).waiting
     if (
         office.settings.is_trading
@@ -175,7 +178,7 @@ def not_yet_active(people: Sequence[Person]) -> Iterator[str]:
 
 def unread_points(office: Office, people: Sequence[Person]) -> list[str]:
     """List metering points without any reading on days on which others have some."""
-    days = office.entries.list_days("energy")
+    days = list(filter(office.settings.bills_day, office.entries.list_days("energy")))
     points = set().union(
         *(office.entries.summarize_day("energy", day, _list_points) for day in days)
     )

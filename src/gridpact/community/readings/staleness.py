@@ -43,7 +43,7 @@ def find_stale_days(
     office: Office, people: Sequence[Person], last_day: date = date.max
 ) -> dict[date, list[str]]:
     """Return the stale days up to `last_day`, each with the members whose readings it lacks."""
-    days = [day for day in office.open_days() if day <= last_day]
+    days = [day for day in filter(office.settings.bills_day, office.open_days()) if day <= last_day]
     if not days:
         return {}
     # Closing asks for its preview and again for the issue, and each time would take as long as

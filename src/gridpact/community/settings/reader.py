@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -14,8 +15,8 @@ from gridpact.community.settings_errors import describe_validation_error
 from gridpact.community.tariffs.validation import ENERGY_PRICES, check_dates, check_tariffs
 from gridpact.core.addresses import is_server_address
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, check_language
-from gridpact.energy.tables.calendar import parse_zone
+from gridpact.core.text.translation import Message, Plain, check_language
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
@@ -66,6 +67,8 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         settings.general_profile,
     )
     for key, message in (
+        *_check_first_billed_day(settings),
+        *_check_grid_prices(settings),
         *_check_profile(settings),
         *_check_mailbox(settings),
         *_check_eda(settings.eda),
@@ -111,6 +114,30 @@ def _check_contract_keys(table: dict[str, Any]) -> Iterator[tuple[str, Message]]
         )
     if table.get("billing", "month") != "month":
         yield "billing", Message("is always monthly in an organiser's market; remove it")
+
+
+def _check_first_billed_day(settings: Settings) -> Iterator[tuple[str, Message]]:
+    if (day := settings.first_billed_day) is None:
+        return
+    if not FIRST_DATE <= day <= LAST_DATE:
+        yield "first_billed_day", Message("Enter a date such as 2027-01-31.")
+        return
+    first_day, last_day = settings.days_of(settings.period(day))
+    if day != first_day:
+        message = Message(
+            "The first billed day must begin a billing period, and {day} does not. Choose "
+            "{earlier} or {later}, or change the length of the periods.",
+            day=Plain(day),
+            earlier=Plain(first_day),
+            later=Plain(last_day + timedelta(days=1)),
+        )
+        yield "first_billed_day", message
+
+
+def _check_grid_prices(settings: Settings) -> Iterator[tuple[str, Message]]:
+    message = Message("applies only to a community that shares energy at fixed prices; remove it")
+    if settings.market != SHARING:
+        yield from ((key, message) for key in settings.list_grid_prices())
 
 
 def _check_mailbox(settings: Settings) -> Iterator[tuple[str, Message]]:

@@ -10,6 +10,7 @@ from msgspec import Meta
 
 from gridpact.community.billing_calendar import BillingCalendar, Length
 from gridpact.community.findings import Level
+from gridpact.community.invoicing.qr_bill import is_swiss_iban
 from gridpact.community.invoicing.tax_profile import (
     DEFAULT_STATUS,
     TaxProfile,
@@ -19,7 +20,16 @@ from gridpact.community.invoicing.tax_profile import (
 )
 from gridpact.community.settings.sections import ContractSettings, Eda, Mail, Mailbox, Sender
 from gridpact.community.tariffs.fees import Fee
-from gridpact.community.tariffs.prices import Cents, Comparison, Prices, Steps, get_price, steps_of
+from gridpact.community.tariffs.prices import (
+    GRID_KEYS,
+    Cents,
+    Comparison,
+    Prices,
+    Steps,
+    get_grid_price,
+    get_price,
+    steps_of,
+)
 from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, TimePriceKey
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -100,6 +110,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Whether the server approves the monthly run of a period that has no findings."""
     parent: str = ""
     """Address of a parent chain's web app, on which the community anchors its blocks."""
+    first_billed_day: date | None = None
+    """First day of the first period to bill. Another program has billed the days before it."""
 
     @property
     def has_contracts(self) -> bool:
@@ -112,10 +124,29 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         return round(self.minimum_amount * 100)
 
     @property
+    def account_holder(self) -> str:
+        """The name under which banks know the community's account."""
+        return " ".join(self.sender.account_holder.split()) or self.name
+
+    @property
     def has_fees(self) -> bool:
         """Whether any fee is charged on some day."""
         amounts = (self.prices.fee_per_month, *(fee.amount for fee in self.fees.values()))
         return any(any(a.values()) if isinstance(a, dict) else a for a in amounts)
+
+    def bills_grid_import(self, day: date) -> bool:
+        """Return whether members get the rest of their energy from the community, on a day."""
+        return bool(get_grid_price(self.prices.grid_import, day))
+
+    def list_grid_prices(self) -> list[str]:
+        """Return the dotted keys of the prices that bill grid energy on some day."""
+        timed = {f"time_of_day.{name}": table for name, table in self.time_of_day.items()}
+        return [
+            f"{name}.{key}"
+            for name, table in ({"prices": self.prices} | timed).items()
+            for key in GRID_KEYS
+            if any(micro for _, micro in steps_of(getattr(table, key)))
+        ]
 
     @property
     def is_trading(self) -> bool:
@@ -125,6 +156,14 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     def get_warning_level(self, code: str) -> Level:
         """Return the level of a lasting warning, which is a note once it is acknowledged."""
         return Level.NOTE if code in self.acknowledged else Level.WARNING
+
+    def bills_day(self, day: date) -> bool:
+        """Return False for a day before `first_billed_day`."""
+        return day >= (self.first_billed_day or date.min)
+
+    def bills_period(self, name: str) -> bool:
+        """Return False if this is the name of a period before `first_billed_day`."""
+        return name not in self.calendar or self.bills_day(self.days_of(name)[0])
 
     def has_own_prices(self, day: date) -> bool:
         """Return whether a day has the prices of these settings, and not those of a market."""
@@ -211,6 +250,17 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         shipped = load_shipped_profiles()
         own = shipped.get(self.country)
         return self.tax_profile or (own if own and own.currency == self.currency else shipped["AT"])
+
+    @property
+    def writes_swiss_payouts(self) -> bool:
+        """Whether payouts go into files in francs, which only a domestic bank accepts."""
+        account = "".join(self.sender.iban.split()).upper()
+        return self.general_profile.swiss_payouts and is_swiss_iban(account)
+
+    @property
+    def writes_bank_files(self) -> bool:
+        """Whether payouts go into files for the bank, instead of being listed for a person."""
+        return self.general_profile.sepa or self.writes_swiss_payouts
 
     @property
     def local_rules(self) -> LocalRules:

@@ -44,7 +44,8 @@ def list_unconfirmed_days(office: Office) -> list[PendingDay]:
     """
     if not office.witness:
         return []
-    inputs, known = office.settings.sharing_from, office.entries.results.get("unconfirmed")
+    inputs = office.settings.sharing_from, office.settings.first_billed_day
+    known = office.entries.results.get("unconfirmed")
     if known is None or known[0] != inputs:
         corrected = unsettled_days(office).intersection(office.open_days())
         due = map(str, (*corrected, *list_deferred_days(office), *list_unbilled_days(office)))
@@ -69,6 +70,8 @@ def _list_pending(office: Office, due: Iterable[str]) -> list[PendingDay]:
     view, days = office.view, []
     running = {plan.day.day for plan in list_plans(view, office.market)}
     for day, members in list_pending_days(view, MARKET, running.union(due)):
+        if not office.settings.bills_day(at := date.fromisoformat(day)) and office.is_shared(at):
+            continue  # It is never billed, and can end without the witness.
         # Until a day is final, a file that the office lacks is no matter for the witness.
         if own := [item for item in members if day not in running or not _lacks_only_files(item)]:
             days.append(PendingDay(day, own))

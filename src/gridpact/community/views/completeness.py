@@ -72,14 +72,16 @@ class DayCoverage(NamedTuple):
 
 def find_first_day(office: Office) -> date | None:
     """Return the first day for which readings are expected; None before the first import."""
-    if (first_day := get_mode(office).get_first_day()) > date.min:
+    first_day = get_mode(office).get_first_day()
+    if first_day not in {date.min, office.settings.first_billed_day}:  # A market has begun.
         return first_day
     # Billing needs the whole period, also if the first file begins in its middle.
     periods = {
         *map(office.settings.period, days_with_readings(office)[:1]),
         *office.issued_periods(),
     }
-    return min((office.settings.days_of(name)[0] for name in periods), default=None)
+    start = min((office.settings.days_of(name)[0] for name in periods), default=None)
+    return start and (office.settings.first_billed_day or start)
 
 
 def assess_days(

@@ -9,7 +9,9 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Office
-from gridpact.community.periods.day_endings import list_old_days
+from gridpact.community.payments.ledger_balances import sum_pending_nano
+from gridpact.community.payments.other_items import read_shares
+from gridpact.community.periods.day_endings import list_history_days, list_old_days, precedes_market
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.readings.copies import list_remaining
 from gridpact.community.readings.staleness import find_stale_days
@@ -17,6 +19,7 @@ from gridpact.community.views.allowances import list_allowance_obstacles
 from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.core.model import Phase, SlotState
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.goods import GOODS_DAY, goods_day_key
 from gridpact.ledger.days.trading import traded_key
 from gridpact.ledger.days.types import energy_key, member_day_key
@@ -76,12 +79,17 @@ def list_days_to_end(office: Office, person: Person, today: date | None) -> list
     """Return the days that a member's erasure ends: the old ones up to its last readings.
 
     A member need not wait for the time that began with the invoice. In a market, a close has
-    already ended these days.
+    already ended these days. Nobody waits for the days before the first billed one, unless they
+    were traded.
     """
-    if today is None or get_mode(office).has_voted_term:
+    if today is None:
         return []
+    history = list_history_days(office, office.settings.first_billed_day or date.min)
+    days = [day for day in history if precedes_market(office, day)]
+    if not get_mode(office).has_voted_term:
+        days += list_old_days(office, today)
     last_day = max(_list_member_days(office, person), default=date.min)
-    return [day for day in list_old_days(office, today) if day <= last_day]
+    return [day for day in days if day <= last_day]
 
 
 def list_obstacles(office: Office, person: Person, today: date | None = None) -> Iterator[Message]:
@@ -126,17 +134,25 @@ def list_obstacles(office: Office, person: Person, today: date | None = None) ->
         yield Message(
             "A correction or a manual row waits for the member. Close the next period first."
         )
+    if (shares := read_shares(office.folder).get(person.id)) and shares.held_cents:
+        yield Message(
+            "The member holds shares of {amount}. Repay them first, under Reports (on the command "
+            "line: `gridpact community opening --shares repaid`).",
+            amount=Money(shares.held_cents * NANO_PER_CENT, office.settings.currency),
+        )
     account = office.value(account_key(person.id), Account)
+    balance_nano = account.available_nano if account else 0
+    if office.settings.first_billed_day:  # The erasure takes back the amounts of earlier days.
+        balance_nano += sum_pending_nano(office, person.id)
     # A market's slots post to daily bills, which are copied onto those of periods.
-    bills = (
-        key for key in office.entries.bills if key.member == person.id and not is_date(key.name)
-    )
+    own = (key for key in office.entries.bills if key.member == person.id and not is_date(key.name))
+    bills = (key for key in own if office.settings.bills_period(key.period))
     if periods := sorted(key.name for key in bills if key not in office.entries.issued):
         names = ", ".join(dict.fromkeys(name.partition(".from-")[0] for name in periods))
         yield Message("The member has a bill for {periods}. Close it first.", periods=names)
-    elif account is not None and account.available_nano:
-        amount = Money(abs(account.available_nano), office.settings.currency)
-        if account.available_nano < 0:
+    elif balance_nano:
+        amount = Money(abs(balance_nano), office.settings.currency)
+        if balance_nano < 0:
             yield Message(
                 "The member owes {amount}. Book the payment first, or write it off (on the "
                 "command line: `gridpact community bank write-off`).",

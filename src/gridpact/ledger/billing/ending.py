@@ -14,8 +14,11 @@ from gridpact.ledger.days.pairs import PAIRED_DAY
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import CommunityDay, EndDay, day_key
 from gridpact.ledger.grid.handlers import delete_grid_day
-from gridpact.ledger.rules.interfaces import Call, DeferredContext
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.terms import get_terms_on
+
+HISTORY_SINCE = 8
+"""First rules version in which a market without terms can end a day that was never settled."""
 
 
 def end_day(call: Call, body: EndDay, _: None) -> Verdict:
@@ -27,7 +30,8 @@ def apply_end(claimed: DeferredContext, body: EndDay, _: None) -> Verdict:
     """Make a day final, and remove its members' readings and results from the state.
 
     A day before a real market's first day is never billed. Its readings only serve forecasts, and
-    are removed too.
+    are removed too. From rules 8, so are those of an unsettled day in a market without terms, since
+    its office may have taken over from another program on a later day.
 
     Rejections: DAY_ENDED, which is also returned for any other day that was never settled; in a
     real market DAY_NOT_FINAL and CORRECTION_PENDING.
@@ -36,6 +40,8 @@ def apply_end(claimed: DeferredContext, body: EndDay, _: None) -> Verdict:
     day = draft.get(key, CommunityDay)
     terms = get_terms_on(draft, body.market, body.day)
     is_history = terms is not None and body.day < terms.first_day
+    if terms is None and day is None and rules_version(claimed.rules, draft) >= HISTORY_SINCE:
+        is_history = bool(draft.group(f"energy/{body.market}/{body.day}"))
     if not is_history and (day is None or day.ended):
         return Verdict.DAY_ENDED
     prices = draft.get(day_prices_key(body.market, body.day), DayPrices)

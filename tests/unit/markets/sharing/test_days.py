@@ -218,6 +218,14 @@ def test_an_ended_day_leaves_only_what_everybody_may_know() -> None:
     assert chain.settle() == Verdict.DAY_ENDED
 
 
+@pytest.mark.parametrize(("rules", "is_removed"), [(7, False), (8, True)])
+def test_the_readings_of_an_unsettled_day_can_be_removed_from_rules_8(rules, is_removed):
+    chain = Community(rules=rules)
+    chain.accept(chain.saw("ann", [1] * 4, []), chain.ask(Kind.END_DAY, EndDay(MARKET, DAY, 0)))
+    chain.barrier()
+    assert (energy_key("ann", MARKET, DAY) not in chain.application.state.entries) == is_removed
+
+
 def test_quality_marks_are_stored_with_the_readings_and_replaced_with_them():
     chain, key = Community(), marks_key("ann", MARKET, DAY)
     chain.accept(chain.ask(Kind.MARKED_DAY_ENERGY, REPORT, marked([0], [1, 2]), METERING))

@@ -84,9 +84,10 @@ def _print_state(snapshot: Snapshot) -> None:
         # A period that only the ledger has is reported above, and has no documents here.
         periods = counted(len(office.issued_periods() & read_closed_bills(office).keys()), "period")
         typer.echo(f"last settled day: {max(settled)}; documents of {periods}")
-    read = days_with_readings(office)
+    read = list(filter(office.settings.bills_day, days_with_readings(office)))
     waiting = waiting_days(office, people, read)
-    provisional = find_marks(office, people, days).describe_provisional()
+    billed = list(filter(office.settings.bills_day, days))
+    provisional = find_marks(office, people, billed).describe_provisional()
     for warning in (*waiting, *provisional, *not_yet_active(members), *describe_erasures(office)):
         typer.echo(f"! {warning}")
     for warning in describe_cancelled(office, read[0], read[-1]) if read else ():

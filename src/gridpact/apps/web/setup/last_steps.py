@@ -11,6 +11,7 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.actions import perform
 from gridpact.apps.web.errors import list_problems
 from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.launch.switching import list_switch_steps
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.setup.steps import STEPS
@@ -76,9 +77,13 @@ def choose_target(request: WebRequest) -> Response[Any]:
 
 @get("/members", sync_to_thread=True)
 def show_members(request: WebRequest) -> Response[Any]:
-    """Show the wizard's step that links to the pages for adding members."""
-    count = len(get_context(request).community.read().members)
-    return _render_step(request, "members", count=count)
+    """Show the wizard's step that links to the pages for adding members, or for a switch."""
+    context = get_context(request)
+    snapshot = context.community.read()
+    if snapshot.office.settings.first_billed_day:
+        checklist = list_switch_steps(snapshot, context.today)
+        return _render_step(request, "members", "switching", checklist=checklist)
+    return _render_step(request, "members", count=len(snapshot.members))
 
 
 @get("/readings", sync_to_thread=True)
@@ -124,12 +129,12 @@ def _render_copy(request: WebRequest, form: Form) -> Response[Any]:
     )
 
 
-def _render_step(request: WebRequest, step: str, **values: Any) -> Response[Any]:
+def _render_step(request: WebRequest, step: str, page: str = "", **values: Any) -> Response[Any]:
     progress = get_context(request).site.setup
     if not _is_in_last_steps(request):
         return redirect(request, progress.next_path or "/office")
     progress.next_path = f"/setup/{step}"
-    return render(request, f"setup/{step}.html", step=step, steps=STEPS, **values)
+    return render(request, f"setup/{page or step}.html", step=step, steps=STEPS, **values)
 
 
 LAST_STEPS = Part(

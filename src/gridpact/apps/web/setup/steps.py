@@ -8,7 +8,7 @@ from importlib.util import find_spec
 
 from gridpact.apps.web.office.settings import community_fields as community
 from gridpact.apps.web.office.settings import market_fields as market
-from gridpact.apps.web.office.settings.controls import Choice, Day, Text
+from gridpact.apps.web.office.settings.controls import Choice, Day, Flag, Text
 from gridpact.apps.web.office.settings.fields import Field, Group
 from gridpact.apps.web.office.settings.price_fields import (
     build_contract_groups,
@@ -79,6 +79,12 @@ _MODEL = Field(
     ),
     Message("Sharing can move to trading later. No other change is possible."),
 )
+_SWITCHES = Field(
+    "switches",
+    Message("The community comes from another billing program"),
+    Flag(),
+    Message("The setup then leads through members, mandates and opening balances."),
+)
 _CLOCK = Field(
     "rehearsal",
     Message("Clock"),
@@ -108,7 +114,10 @@ def build_groups(
     if step == "community":
         return _build_community_groups(translator)
     if step == "bank":
-        return _build_bank_groups(profile, of_organiser=values["model"] == CONTRACTS)
+        note = Message("Keep your creditor id below, so that the members' mandates stay valid.")
+        switch = Group(Message("Switch from another program"), [community.FIRST_BILLED_DAY], note)
+        groups = _build_bank_groups(profile, of_organiser=values["model"] == CONTRACTS)
+        return [switch, *groups] if values.get(_SWITCHES.name) else groups
     if step == "model":
         return [Group("", [_MODEL])]
     if step == "access":
@@ -117,7 +126,8 @@ def build_groups(
         return _build_market_groups(profile)
     if values["model"] == CONTRACTS:
         return build_contract_groups(profile)
-    return [*build_price_groups(profile), Group(Message("Allocation"), [market.SHARING_KEY])]
+    prices = build_price_groups(profile, has_grid=profile.grid_energy)
+    return [*prices, Group(Message("Allocation"), [market.SHARING_KEY])]
 
 
 def _build_community_groups(translator: Translator) -> list[Group]:
@@ -130,7 +140,8 @@ def _build_community_groups(translator: Translator) -> list[Group]:
         community.build_language_field(),
         replace(zone, control=zones),
     )
-    return [Group("", identity), Group(Message("Address on invoices"), community.POSTAL_ADDRESS)]
+    address = Group(Message("Address on invoices"), community.POSTAL_ADDRESS)
+    return [Group("", (*identity, _SWITCHES)), address]
 
 
 def _build_bank_groups(profile: TaxProfile, *, of_organiser: bool) -> list[Group]:

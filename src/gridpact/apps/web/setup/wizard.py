@@ -6,6 +6,7 @@ import os
 import time
 from contextlib import closing
 from dataclasses import dataclass, field
+from datetime import timedelta
 from pathlib import Path
 from secrets import token_urlsafe
 from tempfile import TemporaryDirectory
@@ -30,7 +31,7 @@ from gridpact.markets.sharing.rules import KEYS, SharingKey
 from gridpact.node.signer.keyfile import SigningKey, unlock
 
 OWN_PROFILE = "own_profile"
-_SETTINGS = ("vat", "netting", "payout_after_collection", "sharing_from")
+_SETTINGS = ("vat", "netting", "payout_after_collection", "sharing_from", "first_billed_day")
 """Top-level settings that the wizard asks for and that `settings.example` has no argument for."""
 
 
@@ -101,6 +102,10 @@ class Wizard:
         read_values(list_fields(self.list_groups(step, translator)), form)
         if step == "community":
             self._choose_profile(form)
+        elif step == "bank" and self.values.get("switches"):
+            # A new community bills by month.
+            if (day := form.read_date("first_billed_day")) is None or day.day != 1:
+                form.reject("first_billed_day", Message("Enter the first day of a month."))
         elif step == "access":
             for name in self.secrets:
                 _check_secret(form, name)
@@ -119,6 +124,9 @@ class Wizard:
         groups = (group for step in FORMS for group in self.list_groups(step, translator))
         answers = {field.key: field.control.read(form, field.name) for field in list_fields(groups)}
         zone = answers["time_zone"] or self.profile.local.time_zone
+        if (day := answers.get("first_billed_day")) and answers.get("sharing_from", day) is None:
+            # The trial month, and any billed days before the market's first, need a sharing key.
+            answers["sharing_from"] = (day - timedelta(days=1)).replace(day=1)
         return answers | {"time_zone": zone, "country": self.profile.country}
 
     def create(self, translator: Translator) -> SetupResult:

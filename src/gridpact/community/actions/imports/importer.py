@@ -72,7 +72,7 @@ from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.ledger.days.intervals import slot_wh
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from pathlib import Path
 
     from gridpact.community.member_types import Person
@@ -258,6 +258,10 @@ def import_of(
     energies = aligned.imported
     notes: list[str | Message] = [*about_files]
     notes += _describe_early_days(people, readings.days, {day for _, day in energies})
+    bills_day = office.settings.bills_day
+    if not bills_day(readings.days[0]):
+        first = office.settings.first_billed_day
+        notes.append(Message("Readings before {day} are stored, but never billed.", day=first))
     if cancellations:
         notes.append(
             Message(
@@ -279,7 +283,12 @@ def import_of(
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
         filled = with_estimates(office, restrict_to_contracts(office, people), energies, span)
-        energies = {key: item for key, item in filled.items() if not has_ended(office, key[1])}
+        wanted = {day for day in span if bills_day(day) or day in readings.days}
+        energies = {
+            key: item
+            for key, item in filled.items()
+            if key[1] in wanted and not has_ended(office, key[1])
+        }
     estimated = _find_estimated_days(office, people, energies)
     changed = {day for _, day in energies}
     days = sorted(changed.difference(silent))
@@ -288,7 +297,7 @@ def import_of(
     tasks = [*plan_reports(energies), *settlements.tasks]
     tasks += mode.plan_day_billing(tasks)
     if readings.stated:
-        warnings += mode.describe_unbilled_energy(people, changed, tasks)
+        warnings += mode.describe_unbilled_energy(people, list(filter(bills_day, changed)), tasks)
     new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
     taken_wh, fed_in_wh = _sums_wh(office, new)
     return Import(
@@ -296,13 +305,13 @@ def import_of(
         taken_wh=taken_wh,
         fed_in_wh=fed_in_wh,
         settled=sorted(changed.difference(settlements.waiting)),
-        waiting=settlements.waiting,
+        waiting={day: names for day, names in settlements.waiting.items() if bills_day(day)},
         silent=silent,
         estimated=estimated,
-        marks=find_marks(office, people, readings.days, energies),
+        marks=find_marks(office, people, list(filter(bills_day, readings.days)), energies),
         ignored=ignored,
         about_files=notes,
-        gaps={} if estimates else _find_gaps(people, readings),
+        gaps={} if estimates else _find_gaps(people, readings, bills_day),
         doubts=warnings,
         foreign=list(describe_other_communities(office, list_community_ids(formats))),
         # A message has the registers at the grid connection, and no columns that could be renamed.
@@ -450,8 +459,10 @@ def _describe_early_days(
     ]
 
 
-def _find_gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]:
-    """Return, by day, the members whose readings cover only part of the day."""
+def _find_gaps(
+    people: Sequence[Person], readings: Readings, bills_day: Callable[[date], bool]
+) -> dict[date, list[str]]:
+    """Return, by billed day, the members whose readings cover only part of the day."""
     rows = {point_id(point): row for row, point in enumerate(readings.points)}
     ends = [*readings.firsts[1:], len(readings.starts_s)]
     by_day = {}
@@ -468,7 +479,7 @@ def _find_gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[
                 for holding in person.member.holdings
             )
         ]
-        if names:
+        if names and bills_day(day):
             by_day[day] = names
     return by_day
 

@@ -23,13 +23,18 @@ from gridpact.community.findings import build_stop
 from gridpact.community.governance.fee_checks import plan_fee_declaration, require_recorded_fees
 from gridpact.community.governance.vat_checks import plan_vat_declaration, require_agreed_vat
 from gridpact.community.invoicing.references import make_reference
-from gridpact.community.ledger_days import settled_day, unsettled_days
+from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.day_endings import list_expired_periods, list_old_days, plan_endings
+from gridpact.community.periods.day_endings import (
+    list_expired_periods,
+    list_history_days,
+    list_old_days,
+    plan_endings,
+)
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue_log import (
     Numbering,
@@ -214,6 +219,19 @@ def _require_chronological(office: Office, issue_date: date, today: date) -> Non
 
 def _require_settled(office: Office, period: str, today: date) -> None:
     _, last_day = office.settings.days_of(period)
+    if not office.settings.bills_day(last_day):
+        message = Message(
+            "This period is before the first billed day, {day}, and is never billed. `{command}` "
+            "compares it with the other program's totals.",
+            day=office.settings.first_billed_day,
+            command=command_line("close", office.folder, period, "--dry-run", "--compare", "TABLE"),
+        ).in_browser(
+            Message(
+                "This period is before the first billed day, {day}, and is never billed.",
+                day=office.settings.first_billed_day,
+            )
+        )
+        raise build_stop("period_before_start", [Problem(period, message)])
     if last_day >= today:
         message = Message("The period ends on {day}. Close it after that.", day=last_day)
         raise build_stop("period_not_over", [Problem(period, message)])
@@ -362,7 +380,7 @@ def end_days(office: Office, key: SigningKey, today: date) -> None:
     expired = list_expired_periods(office, today, has_voted_term=mode.has_voted_term)
     limit = today - timedelta(days=settings.correction_days)
     first_day = mode.get_first_day()
-    history = sorted(day for day in unsettled_days(office) if day < min(first_day, limit))
+    history = [day for day in list_history_days(office, first_day) if day < limit]
     billed = [
         day
         for day in list_old_days(office, today)

@@ -171,7 +171,7 @@ def _render_page(
     names = {*snapshot.closed_bills, *map(settings.period, office.open_days())}
     days = {
         name: DayRange(*settings.days_of(name))
-        for name in sorted(names, key=settings.days_of, reverse=True)
+        for name in sorted(filter(settings.bills_period, names), key=settings.days_of, reverse=True)
     }
     members = sorted(
         (

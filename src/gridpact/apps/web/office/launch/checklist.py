@@ -116,7 +116,7 @@ def _render(request: WebRequest, faults: Sequence[Fault] = ()) -> Response[Any]:
     return render(
         request,
         "office/launch/checklist.html",
-        steps=steps,
+        checklist=steps,
         faults=faults,
         is_live=is_live(context.community.read()),
         is_dismissed=is_dismissed(context.folder.path),

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.launch import checklist, circulars, invitations, legal_form
+from gridpact.apps.web.office.launch import checklist, circulars, invitations, legal_form, switching
 from gridpact.apps.web.site import Part
 
-_MODULES = (checklist, legal_form, invitations, circulars)
+_MODULES = (checklist, legal_form, invitations, circulars, switching)
 
 
 def build_part(_: Community) -> Part:

@@ -1,4 +1,4 @@
-"""The to-do entry that leads to the checklist for going live."""
+"""The to-do entries that lead to the checklists for switching and for going live."""
 
 from __future__ import annotations
 
@@ -31,8 +31,12 @@ def is_live(snapshot: Snapshot) -> bool:
 
 
 def list_tasks(snapshot: Snapshot, _: datetime) -> list[Task]:
-    """Suggest going live, from the first invoices until it is done or dismissed."""
+    """Suggest a switch's steps until the first invoices, and then going live."""
     folder = snapshot.office.folder
+    if snapshot.office.settings.first_billed_day and not has_invoices(snapshot):
+        title = Message("Switch from another program")
+        detail = Message("A checklist leads from the member table to the trial month.")
+        return [Task(title, detail, Message("Show checklist"), f"{PATH}/switch", "check")]
     if is_demo(folder) or is_dismissed(folder) or not has_invoices(snapshot) or is_live(snapshot):
         return []
     title = Message("Open the web app to your members")

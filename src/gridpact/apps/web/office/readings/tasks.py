@@ -35,7 +35,8 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     tasks = list(_list_gaps(snapshot, now.date())) if snapshot.members else []
     office = snapshot.office
     tasks += _list_witness_tasks(office)
-    for detail in get_mode(office).describe_unbilled_energy(snapshot.members, office.open_days()):
+    days = list(filter(office.settings.bills_day, office.open_days()))
+    for detail in get_mode(office).describe_unbilled_energy(snapshot.members, days):
         title = Message("Energy without a contract")
         tasks.append(Task(title, detail, Message("Check contracts"), "/office/contracts", "meter"))
     files = list_held(office.folder)

@@ -12,7 +12,15 @@ from babel import Locale
 from stdnum import bic, iban
 from stdnum.eu import at_02
 
-from gridpact.apps.web.office.settings.controls import Choice, Choices, Flag, Number, Text, TextList
+from gridpact.apps.web.office.settings.controls import (
+    Choice,
+    Choices,
+    Day,
+    Flag,
+    Number,
+    Text,
+    TextList,
+)
 from gridpact.apps.web.office.settings.fields import Dating, Field
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.qr_bill import is_qr_iban
@@ -92,6 +100,12 @@ _BANK_ACCOUNT = (
         Text(normalize=_compact(bic), error=Message("A BIC has 8 or 11 letters and digits.")),
         Message("Optional."),
     ),
+    Field(
+        "sender.account_holder",
+        Message("Account holder"),
+        Text(max_length=70),
+        Message("Only if the bank has another name than the community's. Banks verify the name."),
+    ),
 )
 _CREDITOR_ID = Field(
     "sender.creditor_id",
@@ -150,6 +164,12 @@ BILLING = Field(
         }
     ),
     dating=Dating.EXTENDS_BACK,
+)
+FIRST_BILLED_DAY = Field(
+    "first_billed_day",
+    Message("First billed day"),
+    Day(),
+    Message("The day after another program's last period. Earlier days are never billed."),
 )
 DUE_DAYS = Field(
     "due_days", Message("Time to pay"), Number(0, 90, unit=DAYS), Message("From the invoice date.")

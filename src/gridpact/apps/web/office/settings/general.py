@@ -106,6 +106,7 @@ def build_payment_groups(office: Office) -> list[Group]:
         Group(Message("Payments"), (*payouts, known.MINIMUM_AMOUNT)),
         Group(Message("Readings"), (*corrections, known.FINAL_VALUES)),
         Group(Message("Monthly run"), (known.AUTOMATIC_CLOSING,)),
+        Group(Message("Switch from another program"), (known.FIRST_BILLED_DAY,)),
         *periods,
     ]
 
@@ -166,7 +167,8 @@ def save_payments(request: WebRequest) -> Response[Any]:
     fields, timeline = list_fields(build_payment_groups(office)), read_timeline(office)
     changes = read_changes(fields, form, office.settings, timeline)
     has_date = form.values.get(SINCE) and known.BILLING.locate() in changes
-    if new := check_changes(request, form, changes, SINCE if has_date else ""):
+    blamed = known.FIRST_BILLED_DAY.name if known.FIRST_BILLED_DAY.locate() in changes else ""
+    if new := check_changes(request, form, changes, SINCE if has_date else blamed):
         return begin_saving(request, new, f"{PATH}/payments")
     return _render_payments(request, form)
 
