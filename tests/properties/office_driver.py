@@ -101,6 +101,8 @@ class Sequence:
     """One community, its model, and a treasurer who follows the messages."""
 
     steps = 14
+    own = ()
+    """The numbers of the members that are the community itself."""
     log = ()
     """The details of the steps, which are printed after a fault."""
 
@@ -131,6 +133,8 @@ class Sequence:
         rng, self.today = self.rng, date(2026, 2, 4)
         self.options = rng.choice(OPTIONS)
         self.community = draw_community(rng)
+        for number in self.own:
+            self.community.find_member(number).is_own = True
         create(self.folder, self.write_settings(), SharingKey.DYNAMIC, None)
         self.key = unlock(self.folder / KEY)
         self.send_table()

@@ -22,6 +22,8 @@ class Member:
     number: int
     name: str
     has_mandate: bool
+    is_own: bool = False
+    """Whether this is the community itself, which gets no documents."""
 
     @property
     def email(self):
@@ -55,9 +57,10 @@ class Community:
                     direction = "Erzeugung" if point == PLANT else "Verbrauch"
                     cells = [member.name, point, direction, days[0], days[-1], member.email]
                     cells += [member.iban, "2026-01-01" if member.has_mandate else ""]
+                    cells += ["ja" if member.is_own else ""]
                     rows.append(";".join(map(str, [number, *cells] if with_numbers else cells)))
         rng.shuffle(rows)  # every version of the table is sorted differently
-        header = "Name;Zählpunkt;Richtung;von;bis;E-Mail;IBAN;Mandatsdatum"
+        header = "Name;Zählpunkt;Richtung;von;bis;E-Mail;IBAN;Mandatsdatum;Gemeinschaftseigen"
         return "\n".join([f"Mitgliedsnummer;{header}" if with_numbers else header, *rows]) + "\n"
 
     def write_readings(self, days):
@@ -78,7 +81,8 @@ class Community:
                     wh = 24 * self.hourly_wh[point, day]
                     energy[self.find_member(buyer).email, "invoice", price] += wh
                     energy[self.find_member(seller).email, "self_billed", FEED_IN_CENTS] += wh
-        return energy
+        own = {member.email for member in self.members if member.is_own}
+        return Counter({key: wh for key, wh in energy.items() if key[0] not in own})
 
 
 @dataclass

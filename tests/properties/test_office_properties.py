@@ -4,7 +4,7 @@ from collections import Counter
 
 import msgspec
 import pytest
-from tests.properties.office_driver import run_sequence
+from tests.properties.office_driver import Sequence, run_sequence
 from tests.support.searches import cases
 
 from gridpact.community.banking.duplicates import Duplicate, Likeness
@@ -16,6 +16,17 @@ from gridpact.community.readings.holders import plan_moves
 @cases("seed", [0, 566], range(1, 12))
 def test_money_and_energy_agree_with_the_model(seed):
     run_sequence(seed, Counter(), render=seed == 0)
+
+
+class OwnSequence(Sequence):
+    """The community begins with a charger and the plant, which can change hands like any point."""
+
+    own = 3, 4
+
+
+@cases("seed", [3], range(4, 12))
+def test_own_metering_points_get_no_documents_and_owe_nothing(seed):
+    run_sequence(seed, Counter(), OwnSequence)
 
 
 def find_equal_rows_only(rows, earlier, scanner):

@@ -35,7 +35,7 @@ def new_swiss_office(tmp_path):
         vat='"standard"',
         town='"Hochdorf"',
         tax_number='"CHE-107.787.577"',
-        iban=f'"{IBAN}"',
+        iban='"CH5604835012345678009"',
         creditor_id='"CH51ZZZ12345678901"',
         fee_per_month=2,
     )

@@ -18,6 +18,7 @@ from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.ledger.days.types import WHOLE_PERCENT
 
 State = Literal["requested", "awaiting consent", "active", "refused", "left"]
+GroupSteps = tuple[tuple[date, str], ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,6 +69,10 @@ class Member:
     """Whether a seller is a household; a supplier's duties then apply from a smaller plant size."""
     vat_steps: tuple[tuple[date, str], ...] = ()
     """Each VAT status with its first day, in order; empty if the status never changes."""
+    is_own: bool = False
+    """Whether this is the community itself, which shares energy but has no documents or account."""
+    group_steps: GroupSteps = ()
+    """Each change of the fee group with its first day, in order. An empty name is no group."""
 
     @property
     def name(self) -> str:
@@ -101,6 +106,21 @@ class Member:
         steps = [(FIRST_DATE, dated[0][1])]
         steps += (step for (_, before), step in pairwise(dated) if step[1] != before)
         return replace(self, vat=steps[-1][1], vat_steps=tuple(steps) if steps[1:] else ())
+
+    @property
+    def group_timeline(self) -> str | dict[date, str]:
+        """The fee group, or the groups by first day, of which the first is `FIRST_DATE`."""
+        steps = {FIRST_DATE: ""} | dict(self.group_steps)
+        return steps if len(steps) > 1 else steps[FIRST_DATE]
+
+    def get_group(self, day: date) -> str:
+        """Return the fee group of a day, or "" if the member has none."""
+        return next((name for start, name in reversed(self.group_steps) if start <= day), "")
+
+    def with_groups(self, groups: Mapping[date, str]) -> Member:
+        """Return the member with other fee groups by first day."""
+        pairs = pairwise([(date.min, ""), *sorted(groups.items())])
+        return replace(self, group_steps=tuple(new for old, new in pairs if new[1] != old[1]))
 
     def with_number(self, number: str) -> Member:
         """Return the member with a member number, which is also the default mandate reference."""

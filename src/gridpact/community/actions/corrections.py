@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
-from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.documents import ENERGY_KINDS
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.readings.staleness import simulate
 from gridpact.community.settings import get_status_on
@@ -103,9 +103,9 @@ def corrections(
     statuses = {person.id: person.member.vat_timeline for person in people}
     rules = office.settings.general_profile.vat
     sellers_invoice = get_mode(office).issuer == "seller"
-    for person in people:
+    for person in (person for person in people if not person.member.is_own):
         papers: dict[tuple[str, str], dict[str, int]] = defaultdict(lambda: defaultdict(int))
-        for day, (line, kind) in product(sorted(days), KINDS.items()):
+        for day, (line, kind) in product(sorted(days), ENERGY_KINDS.items()):
             if sellers_invoice and kind == "self_billed":  # The buyers' invoices show the change.
                 continue
             key = member_day_key(person.id, MARKET, day)

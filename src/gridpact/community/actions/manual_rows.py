@@ -14,7 +14,7 @@ from gridpact.community.database.manual_rows import (
     read_manual_rows,
     restore_manual_rows,
 )
-from gridpact.community.membership.directory import person_named, read_people
+from gridpact.community.membership.directory import payer_named, read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.manual_rows import match_rows
 from gridpact.core.errors import InputError, Problem
@@ -50,7 +50,7 @@ class AddManualRow(Action[ManualRow, int]):
         """Check the member, the amount and the text."""
         mode, text = get_mode(office), " ".join(self.text.split())
         facts, problems = mode.read_facts(), []
-        member = person_named(read_people(office.folder), self.member, "member").id
+        member = payer_named(read_people(office.folder), self.member, "member").id
         if not 0 < abs(self.cents) <= CENTS_MAX:
             limit = Money(CENTS_MAX * NANO_PER_CENT, office.settings.currency)
             problems.append(

@@ -14,7 +14,7 @@ from gridpact.community.database.opening_balances import (
     make_opening_reference,
     post_opening_balance,
 )
-from gridpact.community.membership.directory import person_named, read_people
+from gridpact.community.membership.directory import payer_named, read_people
 from gridpact.community.payments.balances import require_bookable
 from gridpact.community.payments.ledger_balances import (
     book_manually,
@@ -28,8 +28,11 @@ from gridpact.core.units import NANO_PER_CENT
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from datetime import date
+    from sqlite3 import Connection
 
+    from gridpact.community.findings import Finding
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
@@ -60,16 +63,16 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
         """Find the members, and their present opening balances."""
         if not FIRST_DATE <= self.day <= today:
             raise InputError([Problem("day", Message("Enter a date up to {day}.", day=today))])
-        stored = {key: item.cents for key, item in read_opening_balances(office.folder).items()}
+        stored = self._read_totals(office)
         balances = [
             OpeningBalance(person.id, person.member.name, stored.get(person.id, 0), cents)
             for person, cents in _parse_balances(self.text, read_people(office.folder))
         ]
-        for member, name, old_cents, cents in balances:
-            if cents != old_cents:
-                require_bookable(office, make_opening_reference(member), name)
-        findings = check_manual_bookings(office, _sum_new_amounts(balances), OPENING_BALANCE)
-        return Plan(balances, findings, compute_digest((balances, self.day)))
+        findings = [
+            *self._check(office, [item for item in balances if item.cents != item.old_cents]),
+            *check_manual_bookings(office, self._sum_new_amounts(balances), OPENING_BALANCE),
+        ]
+        return Plan(balances, findings, compute_digest((balances, self.day, self._sign)))
 
     def apply(
         self, session: Session, preview: list[OpeningBalance]
@@ -78,33 +81,52 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
         office = session.office
         office.finish(session.key)
         with (
-            book_manually(office, session.key, _sum_new_amounts(preview), OPENING_BALANCE),
+            book_manually(office, session.key, self._sum_new_amounts(preview), OPENING_BALANCE),
             write_database(office.folder) as db,
         ):
             for member, _, old_cents, cents in preview:
                 if cents != old_cents:
-                    post_opening_balance(db, member, cents - old_cents, self.day)
+                    self._post(db, member, cents - old_cents)
         update_ledger_balances(office, session.key)
+        return ActionOutcome(preview, self._summarize(office, preview))
+
+    def _sum_new_amounts(self, balances: list[OpeningBalance]) -> dict[str, int]:
+        """Return the changes in the members' favour, except those that take an amount back."""
+        return {
+            member: self._sign * (old_cents - cents)
+            for member, _, old_cents, cents in balances
+            if self._sign and not min(0, old_cents) <= cents <= max(0, old_cents)
+        }
+
+    # `SetShares` replaces the rest.
+
+    @property
+    def _sign(self) -> int:
+        """The factor that turns an entered amount into one that the member owes."""
+        return 1
+
+    def _read_totals(self, office: Office) -> dict[str, int]:
+        return {key: item.cents for key, item in read_opening_balances(office.folder).items()}
+
+    def _check(self, office: Office, changes: list[OpeningBalance]) -> Iterator[Finding]:
+        for change in changes:
+            require_bookable(office, make_opening_reference(change.member), change.name)
+        yield from ()
+
+    def _post(self, db: Connection, member: str, change_cents: int) -> None:
+        post_opening_balance(db, member, change_cents, self.day)
+
+    def _summarize(self, office: Office, totals: list[OpeningBalance]) -> Message:
         owed, credits_ = (
-            Money(sum(max(0, sign * item.cents) for item in preview) * NANO_PER_CENT, currency)
+            Money(sum(max(0, sign * item.cents) for item in totals) * NANO_PER_CENT, currency)
             for sign in (1, -1)
             for currency in (office.settings.currency,)
         )
-        summary = Message(
+        return Message(
             "The opening balances are set. These members owe {owed} and receive {credits}.",
             owed=owed,
             credits=credits_,
         )
-        return ActionOutcome(preview, summary)
-
-
-def _sum_new_amounts(balances: list[OpeningBalance]) -> dict[str, int]:
-    """Return the changes in the members' favour, except those that only take a balance back."""
-    return {
-        member: old_cents - cents
-        for member, _, old_cents, cents in balances
-        if not min(0, old_cents) <= cents <= max(0, old_cents)
-    }
 
 
 def _parse_balances(text: str, people: list[Person]) -> list[tuple[Person, int]]:
@@ -124,7 +146,7 @@ def _parse_balances(text: str, people: list[Person]) -> list[tuple[Person, int]]
             problems.append(Problem(where, message))
             continue
         try:
-            person = person_named(people, match[1], match[1])
+            person = payer_named(people, match[1], match[1])
         except InputError as error:
             problems += error.problems
             continue

@@ -26,7 +26,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from gridpact.community.banking.attempts import Attempt
     from gridpact.community.banking.items import OpenItem
@@ -37,6 +37,10 @@ MANDATE_LIFETIME = timedelta(days=3 * 365)
 
 _NO_MEMBER_IBAN = Message(
     "The member has no IBAN. Add it to the member's details, or settle the amount by hand."
+)
+_OWN_ACCOUNT = Message(
+    "The member has the community's own IBAN, so the amount is in no file. Correct the IBAN, or "
+    "write the amount off if the member is the community itself."
 )
 _NO_COMMUNITY_IBAN = Message("The community has no IBAN. Enter it in the settings.")
 
@@ -77,12 +81,18 @@ def locate(item: OpenItem) -> str:
 
 
 def schedule(
-    community: Party, orders: Iterable[Order], today: date, retries: Mapping[str, float]
+    community: Party,
+    orders: Iterable[Order],
+    today: date,
+    retries: Mapping[str, float],
+    check_parties: Callable[[Party, Party], Iterable[Message]] | None = None,
 ) -> tuple[list[Transaction], list[Problem]]:
     """Turn open amounts into dated SEPA debits and transfers, and explain each one skipped.
 
     Args:
         retries: how often an amount is sent again after a return, by reason code.
+        check_parties: another payment system's checks of the community and an account's holder,
+            which replace SEPA's rules for accounts outside the EEA.
     """
     transactions, problems = [], []
     used: set[Mandate] = set()
@@ -98,8 +108,13 @@ def schedule(
             item.reference, item.open_cents, route, account, signed, order.end_to_end_id
         )
         faults = list(_check_account(holder, _NO_MEMBER_IBAN))
+        if account and account == iban.compact(community.iban):
+            faults.append(_OWN_ACCOUNT)
         faults += check_returns(sent, order.history, retries)
-        faults += _check_outside_eea(community, holder, is_debit=mandate is not None)
+        if check_parties:
+            faults += check_parties(community, holder)
+        else:
+            faults += _check_outside_eea(community, holder, is_debit=mandate is not None)
         if mandate:
             faults += _check_mandate(mandate, order, day)
         if faults:

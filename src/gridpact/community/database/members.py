@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 _PARTY_FIELDS = [field.name for field in fields(Party) if field.name != "id"]
 _MEMBER_COLUMNS = [
     *("position", "public_key", "sealed_key", "vat_status", "account_holder", "mandate_last_used"),
-    *("number", *_PARTY_FIELDS),
+    *("number", *_PARTY_FIELDS, "is_own"),
 ]
 _SAVE_MEMBER = (
     f"INSERT INTO members (id, {', '.join(_MEMBER_COLUMNS)})"  # noqa: S608 - names of our own
@@ -44,6 +44,9 @@ def select_members(db: Connection) -> list[Person]:
     steps = defaultdict(list)
     for row in db.execute("SELECT * FROM vat_steps ORDER BY first_day"):
         steps[row["member_id"]].append((date.fromisoformat(row["first_day"]), row["status"]))
+    groups: dict[str, dict[date, str]] = defaultdict(dict)
+    for row in db.execute("SELECT * FROM group_steps"):
+        groups[row["member_id"]][date.fromisoformat(row["first_day"])] = row["name"]
     people = []
     for row in db.execute("SELECT * FROM members ORDER BY position"):
         points = holdings[row["id"]]
@@ -57,7 +60,10 @@ def select_members(db: Connection) -> list[Person]:
             row["mandate_last_used"] and date.fromisoformat(row["mandate_last_used"]),
             *sellers.get(row["id"], (0, True)),
             tuple(steps[row["id"]]),
+            is_own=bool(row["is_own"]),
         )
+        if row["id"] in groups:
+            member = member.with_groups(groups[row["id"]])
         people.append(Person(row["id"], row["public_key"], row["sealed_key"], member))
     return people
 
@@ -89,10 +95,13 @@ def save_members(db: Connection, people: Sequence[Person], stored: Sequence[Pers
         details = (getattr(member.party, name) for name in _PARTY_FIELDS)
         last_used = member.mandate_last_used and str(member.mandate_last_used)
         billing = member.vat, member.account_holder, last_used, member.party.id
-        db.execute(_SAVE_MEMBER, (person.id, position, *keys, *billing, *details))
+        db.execute(_SAVE_MEMBER, (person.id, position, *keys, *billing, *details, member.is_own))
         db.execute("DELETE FROM vat_steps WHERE member_id = ?", (person.id,))
         steps = ((person.id, str(day), status) for day, status in member.vat_steps)
         db.executemany("INSERT INTO vat_steps VALUES (?, ?, ?)", steps)
+        db.execute("DELETE FROM group_steps WHERE member_id = ?", (person.id,))
+        steps = ((person.id, str(day), name) for day, name in member.group_steps)
+        db.executemany("INSERT INTO group_steps VALUES (?, ?, ?)", steps)
         for holding in member.points:
             values = (
                 str(value) if isinstance(value, date) else value
@@ -128,6 +137,12 @@ def erase_member(db: Connection, member_id: str) -> None:
     db.execute("DELETE FROM mandates WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM sellers WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM vat_steps WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM group_steps WHERE member_id = ?", (member_id,))
+    db.execute(
+        "UPDATE period_facts"
+        " SET content = CAST(json_remove(CAST(content AS TEXT), '$.groups.' || ?) AS BLOB)",
+        (member_id,),
+    )
     db.execute("DELETE FROM answers WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM correction_reasons WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM ended_holdings WHERE member_id = ?", (member_id,))

@@ -86,9 +86,9 @@ def write_xml(document: Document) -> bytes:
         parts["BT-20"] = translator.render(set_off)
     if len(document.metering_points) == 1:
         parts["BT-18"] = {None: document.metering_points[0]}
-    payee = document.payee if document.organiser else document.seller
+    payee = document.payee if document.kind == "invoice" else document.seller
     if document.through_organiser:
-        parts["BG-10"] = {"name": payee.name, "legal_identifier": payee.register_id}
+        parts["BG-10"] = {"name": document.community.name, "legal_identifier": payee.register_id}
     is_payable = document.due_cents > 0 and not (document.rehearsal or document.carried_forward)
     if is_payable and document.mandate:
         parts |= {"BT-81": DIRECT_DEBIT, "BT-89": document.mandate.reference}

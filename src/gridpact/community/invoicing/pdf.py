@@ -287,7 +287,8 @@ def _payment(
     if document.through_organiser:
         lines.append(
             translator.gettext(
-                "{organiser} handles this payment for the seller.", organiser=payee.name
+                "{organiser} handles this payment for the seller.",
+                organiser=document.community.name,
             )
         )
     return {"title": title, "lines": lines, "code": code, "slip": slip}

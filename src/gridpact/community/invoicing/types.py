@@ -112,10 +112,17 @@ class Line:
     one_off_fee: str | UnsetType = UNSET
     """Key of the one-off fee that this line bills, so that no other invoice bills it again."""
     item: Item | UnsetType = UNSET
-    """The thing that a market billed; unset for shared energy and for the community's own fees."""
+    """The item of the ledger; unset for energy shared by a key, and for the community's fees."""
     adjustment: Adjustment | UnsetType = UNSET
     is_outside_scope: bool | UnsetType = UNSET
     """Set if `vat` has category E only because EN 16931 allows no O beside other categories."""
+    is_untaxed_fee: bool | UnsetType = UNSET
+    """Set if the line bills a fee that is outside VAT, whatever the community's status is."""
+
+    @property
+    def is_untaxed(self) -> bool:
+        """Whether the line is a fee or a manual row outside VAT."""
+        return bool(self.is_untaxed_fee or (self.adjustment and self.adjustment.is_untaxed))
 
     def restore_category(self) -> Line:
         """Return the line with the VAT category that the books and later corrections need."""
@@ -298,6 +305,10 @@ class Document:
     """The member's arrears at the issue, or its credit if negative. No amount here includes it."""
     readings: ReadingsClaim | UnsetType = UNSET
     """The parties that confirmed the readings; unset on a cancellation, and without readings."""
+    community_holder: str | UnsetType = UNSET
+    """Holder of the community's bank account, if the bank has another name than the community's."""
+    payout_file: bool | UnsetType = UNSET
+    """Set if it was issued while payouts went into Swiss files, so that none is made by hand."""
 
     def is_correction(self, line: Line) -> bool:
         """Return whether a line changes what an earlier document has billed."""
@@ -334,6 +345,11 @@ class Document:
     def energy_wh(self) -> int:
         """The billed energy between members."""
         return sum(line.energy_wh for line in self.lines)
+
+    @property
+    def has_grid_energy(self) -> bool:
+        """Whether the document also bills energy from or to the grid."""
+        return any(line.type == "grid-energy" for line in self.lines)
 
     @property
     def set_off_cents(self) -> int:
@@ -381,10 +397,10 @@ class Document:
 
     @property
     def payee(self) -> Party:
-        """Party to which the member pays."""
+        """Party to which the member pays, under the name of its account's holder."""
         if self.is_direct:
             return replace(self.seller, name=self.account_holder or self.seller.name)
-        return self.community
+        return replace(self.community, name=self.community_holder or self.community.name)
 
     @property
     def member(self) -> Party:

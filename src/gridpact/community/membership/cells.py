@@ -162,6 +162,11 @@ def parse_number(text: str) -> int | None:
     return fixed_point.parse_number(text.replace(",", "."), ".")
 
 
+def parse_answer(text: str) -> bool | None:
+    """Parse a yes or a no, in German or English. A cross means yes."""
+    return {"yes": True, "ja": True, "x": True, "no": False, "nein": False}.get(text.casefold())
+
+
 def parse_business_role(text: str) -> bool | None:
     """Read eegfaktura's business role: True for a business, False for a private person."""
     word = text.casefold().removeprefix("eeg_")

@@ -73,8 +73,10 @@ def _list_details(member: Member) -> dict[str, object]:
         "account holder": member.account_holder,
         "mandate": (member.mandate, member.mandate_last_used),
         "VAT status": member.vat_timeline,
+        "fee group": member.group_steps,
         "plant": member.plant_w,
         "household status": member.is_household,
+        "owner (community or member)": member.is_own,
     }
 
 

@@ -39,6 +39,7 @@ COLUMNS = {
     ),
     "share": (("anteil", "verteilschlüssel"), ("share",)),
     "tariff": (("zp tarifname", "tarif", "tarifgruppe"), ("tariff",)),
+    "group": (("mitgliedstarif", "beitragsgruppe"), ("fee group",)),
     "price": (("preis", "arbeitspreis", "energiepreis"), ("price",)),
     "street": (("straße", "strasse", "adresse", "anschrift"), ("street", "address")),
     "number": (("hausnummer", "hausnr"), ("house number",)),
@@ -66,6 +67,7 @@ COLUMNS = {
     ),
     "role": (("businessrole", "teilnahme als"), ("businessrole", "business role")),
     "tax_number": (("steuernr", "steuernummer"), ("tax number",)),
+    "own": (("gemeinschaftseigen",), ("community owned",)),
 }
 """German and English names of each column; the first that the table has is used."""
 _POINT_FIELDS = {"consumption point": (True, False), "generation point": (False, True)}
@@ -73,10 +75,11 @@ FIELDS = {
     **{
         english[0]: key
         for key, (_, english) in COLUMNS.items()
-        if key not in {"email", "debit", "role"}
+        if key not in {"email", "debit", "role", "group"}
     },
     "e-mail": "email",
     "payment": "debit",
+    "fee": "group",
     "price ct/kWh": "price",
     "plant kW": "plant",
     "battery kW": "battery",

@@ -17,6 +17,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.members import save_members, select_members
 from gridpact.community.member_types import Person
 from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
 
 if TYPE_CHECKING:
@@ -78,6 +79,18 @@ def person_named(people: Sequence[Person], name: str, where: str) -> Person:
         else closest(name, names)
     )
     raise InputError([Problem(where, f"no member is called {name!r}{suggestion}")])
+
+
+def payer_named(people: Sequence[Person], name: str, where: str) -> Person:
+    """Find a member as `person_named` does, but reject the community's own, which owe nothing."""
+    person = person_named(people, name, where)
+    if person.member.is_own:
+        text = Message(
+            "{name} is community-owned, so it has no documents and no account. Name a member.",
+            name=person.member.name,
+        )
+        raise InputError([Problem(where, text)])
+    return person
 
 
 def with_new_key(person: Person, office: bytes) -> Person:

@@ -10,6 +10,7 @@ from datetime import date
 from decimal import Decimal
 
 from gridpact.community.member_types import Holding, Member
+from gridpact.community.membership.fee_groups import format_groups
 from gridpact.community.membership.sites import Site
 from gridpact.community.membership.vat_statuses import format_statuses
 from gridpact.core.text.translation import Message
@@ -33,6 +34,8 @@ MEMBER_LABELS = {
     "vat": Message("VAT status"),
     "vat_id": Message("VAT id"),
     "tax_number": Message("Tax number"),
+    "group": Message("Fee group"),
+    "own": Message("Community-owned"),
 }
 SITE_LABELS = {
     "plant": Message("Power of the plant"),
@@ -53,8 +56,8 @@ POINT_LABELS = {
     "price": Message("Own price"),
 }
 LABELS = MEMBER_LABELS | SITE_LABELS | POINT_LABELS
-VAT_FROM, PRICE_FROM = "vat_from", "price_from"
-"""Optional fields with the first day of a changed VAT status, and of a point's tariff or price."""
+VAT_FROM, GROUP_FROM, PRICE_FROM = "vat_from", "group_from", "price_from"
+"""Optional fields with the first day of a changed VAT status, fee group, and tariff or price."""
 _DIRECTIONS = {(True, False): "consumption", (False, True): "generation", (True, True): "both"}
 
 
@@ -88,6 +91,8 @@ def format_details(member: Member, site: Site) -> dict[str, str]:
         "vat": format_statuses(member, {}),
         "vat_id": party.vat_id,
         "tax_number": party.tax_number,
+        "group": format_groups(member.group_steps),
+        "own": "yes" if member.is_own else "",
         "plant": _format_number(site.plant_w, 3) if site.plant_w or site.is_plant_stated else "",
         "battery": "" if site.battery_w is None else _format_number(site.battery_w, 3),
         "technology": site.technology if site.plant_w else "",

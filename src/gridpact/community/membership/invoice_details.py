@@ -22,7 +22,7 @@ def describe_obstacles(
 ) -> Iterator[Message]:
     """Yield the reasons for which `close` would reject every document for a member's feed-in."""
     profile = settings.general_profile
-    if any(holding.gives for holding in member.holdings):
+    if not member.is_own and any(holding.gives for holding in member.holdings):
         texts = (
             text
             for status in member.vat_statuses

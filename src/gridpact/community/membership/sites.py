@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.cells import parse_number
+from gridpact.community.membership.cells import parse_answer, parse_number
 from gridpact.community.membership.columns import plain_name
 from gridpact.community.membership.row_groups import find_row
 from gridpact.core.errors import shown
@@ -29,7 +29,6 @@ _NAMES = {
     "household": ("household", "haushalt", "haushaltskunde"),
 }
 """The columns that a trading community and an organiser's market read."""
-_ANSWERS = {"yes": True, "ja": True, "no": False, "nein": False}
 _KILOWATTS = re.compile(r"(?<![a-z])kwp?(?![a-z])", re.IGNORECASE)
 
 
@@ -85,10 +84,8 @@ def read_site(name: str, rows: Sequence[Row]) -> Site:
         "technology", _parse_technology, DEFAULT_TECHNOLOGY, ", ".join(RENEWABLE)
     )
     plant_w, battery_w = (_sum_power_w(rows, key, rule) for key in ("plant", "battery"))
-    answers = {row.read("household", _parse_answer, None, Message("yes or no")) for row in rows} - {
-        None
-    }
-    if len(answers) > 1:
+    answers = {row.read("household", parse_answer, None, Message("yes or no")) for row in rows}
+    if answers >= {True, False}:
         rows[-1].reject(f"{name} is a household in one row but not in another; correct one")
     bus, is_household = find_row(rows, "bus").text("bus"), False not in answers
     return Site(plant_w or 0, technology, bus, is_household, battery_w, plant_w is not None)
@@ -98,10 +95,6 @@ def _sum_power_w(rows: Sequence[Row], key: str, rule: Message) -> int | None:
     """Return the sum of a column of kilowatts, or None if all its cells are empty."""
     powers_w = [row.read(key, _parse_power_w, 0, rule) for row in rows if row.text(key)]
     return sum(powers_w) if powers_w else None
-
-
-def _parse_answer(text: str) -> bool | None:
-    return _ANSWERS.get(text.casefold())
 
 
 def _parse_power_w(text: str) -> int | None:

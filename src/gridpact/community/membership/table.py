@@ -26,6 +26,7 @@ from gridpact.community.membership.column_mapping import (
     open_member_table,
 )
 from gridpact.community.membership.columns import FIELDS, columns_of, plain_name
+from gridpact.community.membership.fee_groups import parse_groups
 from gridpact.community.membership.payment_methods import is_direct_debit
 from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
@@ -74,6 +75,8 @@ class MemberTable(NamedTuple):
     """Skipped rows, and cells that could have been meant differently."""
     mapping: ColumnMapping
     questions: list[ColumnQuestion]
+    marks_own: bool = False
+    """Whether a column says which rows are the community's own."""
 
     @property
     def members(self) -> list[Member]:
@@ -171,7 +174,7 @@ def read_members(
             )
             problems.insert(0, Problem(path.name, message))
         raise InputError(problems)
-    return MemberTable(entries, language, unused, warnings, mapping, questions)
+    return MemberTable(entries, language, unused, warnings, mapping, questions, "own" in columns)
 
 
 def find_columns(
@@ -232,6 +235,22 @@ def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
         )
 
 
+def _read_is_own(name: str, rows: Sequence[Row]) -> bool:
+    """Return whether a member's rows are the community's own, and report it if only some are."""
+    # A row without a name continues the one above, as merged cells do.
+    stated = [row for row in rows if row.name or row.text("own")] or rows
+    answers = {row.read("own", cells.parse_answer, False, Message("yes or no")) for row in stated}
+    if len(answers) > 1:
+        rows[-1].reject(
+            Message(
+                "Only some rows of {name} are community-owned. Give the community's metering "
+                "points a name and a member number of their own.",
+                name=name,
+            )
+        )
+    return True in answers
+
+
 class MemberReader:
     """Reads a member's address, bank and tax details from any of its rows in the member table."""
 
@@ -279,7 +298,8 @@ class MemberReader:
         last_used = find_row(rows, "last_used").read(
             "last_used", cells.parse_day, FIRST_DATE, cells.DAY_RULE
         )
-        mandate, delivers = self._read_mandate(party, rows), any(item.gives for item in active)
+        mandate, is_own = self._read_mandate(party, rows), _read_is_own(name, rows)
+        delivers = not is_own and any(item.gives for item in active)
         statuses = read_statuses(name, rows, self._statuses)
         timeline = statuses or self._infer_vat_status(party, rows, delivers=delivers)
         is_domestic = party.country == self._profile.country
@@ -293,7 +313,7 @@ class MemberReader:
                     name=name,
                 )
             )
-        return Member(
+        member = Member(
             party,
             active,
             mandate,
@@ -301,7 +321,9 @@ class MemberReader:
             tuple(holding for holding in holdings if not holding.takes_part),
             text("holder"),
             last_used if last_used > FIRST_DATE else None,
-        ).with_vat_timeline(timeline)
+            is_own=is_own,
+        )
+        return member.with_vat_timeline(timeline).with_groups(parse_groups(text("group")))
 
     def _read_mandate(self, party: Party, rows: Sequence[Row]) -> Mandate | None:
         signed = find_row(rows, "signed").read(

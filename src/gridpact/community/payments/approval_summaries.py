@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 from gridpact.core.text.translation import Message, Money
 from gridpact.ledger.limits.approvals import count_missing_approvals, is_rejected, list_approvers
 from gridpact.ledger.limits.explanation import MANUAL_S
+from gridpact.ledger.limits.tally import split_sums
 from gridpact.ledger.limits.types import (
     ApprovalRequests,
     BookingHistory,
@@ -30,7 +31,7 @@ _PURPOSES = {
     Purpose.DOCUMENT: Message("Charges on a document"),
     Purpose.PAYMENT: Message("Payment without a document"),
     Purpose.WRITE_OFF: Message("Write-off"),
-    Purpose.OPENING_BALANCE: Message("Opening balance"),
+    Purpose.OPENING_BALANCE: Message("Opening balance or share"),
 }
 
 
@@ -156,6 +157,21 @@ def summarize_bookings(view: StoreView) -> list[BookingSummary]:
         if now_s < row.time_s + MANUAL_S
     ]
     return sorted(summaries, key=lambda summary: summary.time, reverse=True)
+
+
+def sum_undocumented_bills(view: StoreView) -> dict[str, tuple[Money, Money]]:
+    """Return the debits and credits of the members whose closed bills have no valid document.
+
+    These are the community's own metering points, if the office is honest. The ledger's own sums
+    are used, so that a bill is listed whatever the office calls it, and also once it is archived.
+    """
+    histories, currency = view.scan_by_name(history_key(""), BookingHistory), view.genesis.currency
+    return {
+        member: (Money(debits_nano, currency), Money(credits_nano, currency))
+        for member, history in sorted(histories.items())
+        for debits_nano, credits_nano in [split_sums(history.tally.bills_nano)]
+        if (debits_nano or credits_nano) and not history.tally.documents_nano
+    }
 
 
 def list_waiting_approvals(view: StoreView) -> list[RequestSummary]:

@@ -22,6 +22,7 @@ from gridpact.community.banking.sepa_rules import (
     schedule,
 )
 from gridpact.community.banking.sepa_xml import PaymentBlock
+from gridpact.community.banking.swiss_transfers import SWISS, check_swiss_parties
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
 from gridpact.community.membership.directory import read_people
@@ -43,7 +44,7 @@ from gridpact.community.payments.holds import (
     limit_orders,
     skip_carried,
 )
-from gridpact.community.periods.documents import community_of
+from gridpact.community.periods.documents import account_of
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
@@ -80,7 +81,7 @@ def plan_files(
     Raises:
         InputError: the community's own data are wrong.
     """
-    community, items = community_of(office), account_items(office)
+    community, items = account_of(office), account_items(office)
     debits = DebitHistory(office, batches)
     attempts = debits.attempts
     orders, problems = _make_orders(office, debits, batches)
@@ -91,6 +92,15 @@ def plan_files(
     orders, in_gaps = (orders, []) if with_held else hold_for_gaps(office, orders, attempts)
     problems += [*carried, *limited, *unmatched, *unrecorded, *in_gaps]
     problems += _explain_cancelled(items, attempts, to_replace(office))
+    if office.settings.writes_swiss_payouts:
+        payouts = [order for order in orders if order.item.open_cents < 0]
+        if not with_held:
+            payouts, in_arrears = hold_payouts_to_debtors(office, payouts, attempts, now.date())
+            problems += in_arrears
+        transfers, rejected = schedule(community, payouts, now.date(), RETRIES, check_swiss_parties)
+        check_community(community, transfers)
+        blocks = _make_blocks(transfers, office.genesis_hash)
+        return write_files(community, blocks, now, rejected + problems, SWISS)
     if not office.settings.general_profile.sepa or is_outside_sepa(community.iban):
         orders, in_arrears = hold_payouts_to_debtors(office, orders, attempts, now.date())
         manual = _list_manual_payments(orders, office.settings)
@@ -242,7 +252,7 @@ def _explain_cancelled(
             )
             if sent_cents:
                 text = Message(
-                    "The document was cancelled, but its amount is in a SEPA file already. "
+                    "The document was cancelled, but its amount is in a bank file already. "
                     "Close {period} again to settle the difference.",
                     period=periods[item.reference],
                 )
@@ -253,7 +263,9 @@ def _list_manual_payments(orders: Sequence[Order], settings: Settings) -> Iterat
     currency = settings.currency
     if orders:
         reason = Message("No files are written, because the account is outside the SEPA area.")
-        if not settings.general_profile.sepa:
+        if settings.general_profile.swiss_payouts:
+            reason = Message("Payout files need an account in Switzerland or Liechtenstein.")
+        elif not settings.general_profile.sepa:
             reason = Message("gridpact writes no payment files in {currency}.", currency=currency)
         remedy = Message(
             "Make the following payments by hand, each with its reference as the message. "

@@ -25,7 +25,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.opening_balances import parse_account_reference
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.qr_bill import list_qr_references
-from gridpact.community.membership.directory import list_named, person_named, read_people
+from gridpact.community.membership.directory import list_named, payer_named, read_people
 from gridpact.community.payments.balances import (
     account_items,
     entries_of,
@@ -129,7 +129,7 @@ class Reconciliation:
             people, name = read_people(self.office.folder), parse_account_reference(name) or name
             if row.net_cents <= 0 or not list_named(people, name):
                 raise
-        person = person_named(people, name, name)
+        person = payer_named(people, name, name)
         item = make_account_item(person, row.day)
         self.matcher.items.setdefault(item.reference, item)
         return item.reference

@@ -37,6 +37,10 @@ ENERGY_LINES = {
     "invoice": Message("Energy from the community"),
     "self_billed": Message("Energy delivered to the community"),
 }
+GRID_LINES = {
+    "invoice": Message("Energy from the grid"),
+    "self_billed": Message("Energy fed into the grid"),
+}
 SHARED_ROUNDING = Message("Only the total is rounded, so a row can be one cent higher or lower.")
 VAT_IN_COMPARISON = {
     "invoice": Message("These prices include VAT and are compared with our prices plus VAT."),
@@ -100,12 +104,14 @@ class Row(NamedTuple):
     item: Item | UnsetType = UNSET
     adjustment: Adjustment | UnsetType = UNSET
     is_outside_scope: bool | UnsetType = UNSET
+    is_untaxed_fee: bool | UnsetType = UNSET
 
     @property
     def amount_nano(self) -> int:
         """Quantity times price. A market's row is rounded to cents, so readers can recompute it."""
         amount_nano = money_nano(self.price_micro, self.quantity_milli)
-        if not self.item:
+        # Grid energy has a row for each corrected day, and their rounding errors would add up.
+        if self.item in (UNSET, "grid-energy"):
             return amount_nano
         (cents,) = round_to_cents([abs(amount_nano)])
         return (cents if amount_nano > 0 else -cents) * NANO_PER_CENT
@@ -124,24 +130,29 @@ def fee_rows(
     charges: Iterable[FeeCharge], period: tuple[date, date], get_vat: Callable[[date], Vat]
 ) -> list[Row]:
     """Add up the charges with the same text, price and VAT."""
-    groups: dict[tuple[str, int, Vat, str], list[FeeCharge]] = defaultdict(list)
+    groups: dict[Row, list[FeeCharge]] = defaultdict(list)
     for charge in charges:
         if charge.price_micro:
-            vat = get_vat(charge.day)
-            groups[charge.text, charge.price_micro, vat, charge.one_off_fee].append(charge)
+            row = Row(
+                *(charge.text, 0, charge.price_micro),
+                unit="piece" if charge.one_off_fee else "month",
+                vat=NO_VAT if charge.is_untaxed else get_vat(charge.day),
+                one_off_fee=charge.one_off_fee or UNSET,
+                is_untaxed_fee=charge.is_untaxed or UNSET,
+            )
+            groups[row].append(charge)
     rows = []
-    for (text, price_micro, vat, one_off_fee), group in groups.items():
+    for row, group in groups.items():
         quantity_milli = round(1000 * sum(charge.quantity for charge in group))
         first, last = group[0], group[-1]
         span = first.day, last.day
-        if one_off_fee:
-            rows.append(Row(text, quantity_milli, price_micro, *span, "piece", vat, one_off_fee))
-            continue
-        if last.quantity == 1:  # The charges are for whole months.
+        if last.quantity == 1 and not row.one_off_fee:  # The charges are for whole months.
             month_end = last.day.replace(day=monthrange(last.day.year, last.day.month)[1])
             span = max(period[0], first.day.replace(day=1)), min(period[1], month_end)
-        first_day, last_day = (None, None) if span == period else span
-        rows.append(Row(text, quantity_milli, price_micro, first_day, last_day, "month", vat))
+        first_day, last_day = (None, None) if span == period and not row.one_off_fee else span
+        rows.append(
+            row._replace(quantity_milli=quantity_milli, first_day=first_day, last_day=last_day)
+        )
     return rows
 
 
@@ -188,6 +199,8 @@ class Writer:
     is_rehearsal: bool = False
     qr_bill: bool = False
     qr_iban: str = ""
+    payout_file: bool = False
+    account_holder: str = ""
 
     def write(
         self,
@@ -210,6 +223,7 @@ class Writer:
         energy_wh = sum(line.energy_wh for line in lines)
         comparison_notes = self._note_comparisons(kind, compared) if energy_wh > 0 else []
         collects = kind == "invoice" and self.sepa and self.community.creditor_id
+        has_other_holder = self.account_holder not in ("", self.community.name)
         pair = (self.community, member.party)
         seller, buyer = pair if kind == "invoice" else pair[::-1]
         return Document(
@@ -241,6 +255,8 @@ class Writer:
             rehearsal=self.is_rehearsal or UNSET,
             qr_bill=self.qr_bill or UNSET,
             qr_iban=(self.qr_bill and self.qr_iban) or UNSET,
+            payout_file=self.payout_file or UNSET,
+            community_holder=self.account_holder if has_other_holder else UNSET,
         )
 
     def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
@@ -408,7 +424,7 @@ class Billing:
         amounts_nano = (row.amount_nano for row in rows)
         sign = 1 if kind == "invoice" else -1
         gain_nano = sign * (elsewhere_nano - sum(amounts_nano))
-        if not rows:
+        if not rows or member.is_own:
             return Side(int(whole.sum()), int(part.sum()), gain_nano, None)
         by_day = map(Day, days, part.tolist(), (whole - part).tolist())
         missing = int(unread.sum())

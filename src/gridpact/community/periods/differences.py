@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.period_facts import (
     FEES,
+    GROUP,
     MEMBER,
     PRICES,
     TARIFF,
@@ -20,6 +21,7 @@ from gridpact.community.database.period_facts import (
 )
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.fee_groups import NO_GROUP, format_groups
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.periods.ended_holdings import (
     compare_holdings,
@@ -73,7 +75,8 @@ class Difference(NamedTuple):
     @property
     def member(self) -> str:
         """The id of the member whom the fact concerns, if any."""
-        return self.fact.partition(":")[2] if self.fact.startswith((MEMBER, f"{VAT}:")) else ""
+        prefix, colon, member = self.fact.partition(":")
+        return member if prefix + colon in (MEMBER, GROUP, f"{VAT}:") else ""
 
 
 def name_vat_fact(seller: str) -> str:
@@ -95,6 +98,7 @@ def list_differences(
         differences += compare_tariffs(facts.office, period)
         differences += _compare_members(facts, period)
         differences += _compare_fees(facts, period)
+        differences += _compare_groups(facts, period)
         if not is_quick or _has_other_status(facts, period):
             differences += _compare_vat(facts, period)
     return differences
@@ -191,22 +195,26 @@ def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
     }
 
     def select(schedule: FeeSchedule) -> FeeSchedule:
-        # A one-off fee that the period has not billed goes on the next invoice by itself.
+        # A fee that is billed late goes on the next invoice by itself.
         fees = schedule.others.items()
-        own = {key: fee for key, fee in fees if fee.per.endswith("-month") or key in one_off}
+        own = {key: fee for key, fee in fees if not fee.is_billed_late or key in one_off}
         return replace(schedule, others=own)
 
     def describe(schedule: FeeSchedule) -> str:
         amounts = {"fee_per_month": schedule.per_month}
         parts = []
         for key, fee in sorted(schedule.others.items()):
-            if fee.per.endswith("-month"):
-                amounts[f"{key} ({fee.per})"] = fee.amount
-            else:
+            # Stored answers cover the texts of earlier releases, which must stay the same.
+            basis, group = "" if fee.is_billed_late else fee.per, fee.group and f"“{fee.group}”"
+            terms = filter(None, (basis, group, fee.role, "outside VAT" if fee.outside_vat else ""))
+            name = f"{key} ({text})" if (text := ", ".join(terms)) else key
+            if fee.cycle == "month":
+                amounts[name] = fee.amount
+            elif fee.is_billed_late or min(fee.amount) <= days[-1]:
                 steps = (
                     (day, f"{fee.amount[day]:g}") for day in sorted(fee.amount) if day <= days[-1]
                 )
-                parts.append(f"{key} {describe_by_day(steps)}")
+                parts.append(f"{name} {describe_by_day(steps)}")
         for name, amount in amounts.items():
             prices = [(day, get_fee_micro(amount, day) / MICRO_PER_CURRENCY) for day in days]
             if any(price for _, price in prices):
@@ -228,6 +236,28 @@ def _compare_fees(facts: BillingFacts, period: str) -> Iterator[Difference]:
             count=len(recorded.accepted),
         )
         yield Difference(FEES, subject, "-", present)
+
+
+def _compare_groups(facts: BillingFacts, period: str) -> Iterator[Difference]:
+    """Yield the members whose present fee groups would change their fees of a period."""
+    recorded, days = facts.get(period), facts.list_days(period)
+    for member_id in filter(facts.people.__contains__, recorded.groups):
+        member = facts.people[member_id].member
+        sides = recorded.groups[member_id], member.group_steps
+        steps = [tuple(step for step in side if step[0] <= days[-1]) for side in sides]
+        if steps[0] == steps[1]:
+            continue
+        old = facts.get_billed_member(member_id, period)
+        new = old.with_groups(dict(member.group_steps))
+        if any(
+            facts.sum_missing_fees(member_id, period, old, fees)
+            != facts.sum_missing_fees(member_id, period, new, fees)
+            for fees in (recorded.fees, facts.get_present(period).fees)
+        ):
+            subject = Message("Fee group of {name}", name=member.name)
+            billed, present = (format_groups(side) or NO_GROUP for side in steps)
+            by_day = {day: (old.get_group(day), new.get_group(day)) for day in days}
+            yield Difference(f"{GROUP}{member_id}", subject, billed, present, by_day=by_day)
 
 
 def _has_other_status(facts: BillingFacts, period: str) -> bool:
@@ -266,7 +296,7 @@ def _compare_vat(facts: BillingFacts, period: str) -> Iterator[Difference]:
         for day in (status if isinstance(status, dict) else ())
     }
     # The community's status matters even if it has billed nothing, since a correction may follow.
-    for member in list(facts.people)[:1]:
+    for member in [name for name in facts.people if not facts.is_own(name)][:1]:
         taxed_days.setdefault(Series(member, "invoice"), set()).update((days[0], days[-1]))
     for series, own_days in taxed_days.items():
         seller = series.parties[0]
@@ -293,10 +323,15 @@ def _compare_vat(facts: BillingFacts, period: str) -> Iterator[Difference]:
 def adopt_settings(
     facts: BillingFacts, period: str, names: Collection[str], today: date
 ) -> PeriodFacts:
-    """Return a closed period's facts with the present fees or VAT statuses in place of some."""
+    """Return a closed period's facts with some present fees, groups or VAT statuses."""
     recorded, present = facts.get(period), facts.get_present(period)
     if FEES in names:
         recorded = replace(recorded, fees=present.fees, accepted=frozenset(), are_fees_final=False)
+        recorded = replace(recorded, groups=present.groups | recorded.groups)
+    for member_id, person in facts.people.items():
+        if f"{GROUP}{member_id}" in names:
+            groups = recorded.groups | {member_id: person.member.group_steps}
+            recorded = replace(recorded, groups=groups, are_fees_final=False)
     if VAT in names:
         # Of several corrections on one day, the first has replaced the status of the days before.
         replaced = {today: recorded.statuses[""]} | recorded.replaced_statuses
@@ -350,7 +385,7 @@ def record_earlier_edits(
     edits = {
         item.fact: describe_present_prices(office, period) if item.fact == PRICES else item.present
         for item in differences
-        if not item.fact.startswith(MEMBER)  # No replacement adopts these personal values.
+        if not item.fact.startswith((MEMBER, GROUP))  # No replacement adopts these personal values.
     }
     return CancelledState(state.earlier_edits | edits, state.prices)
 

@@ -27,6 +27,12 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 KINDS: dict[LineKind, Kind] = {LineKind.PURCHASE: "invoice", LineKind.SALE: "self_billed"}
+ENERGY_KINDS: dict[LineKind, Kind] = {
+    **KINDS,
+    LineKind.GRID_IMPORT: "invoice",
+    LineKind.GRID_EXPORT: "self_billed",
+}
+"""The kind of document for each bill line of energy, whether it is shared or the grid's."""
 
 
 def make_writer(office: Office, period: str, today: date) -> Writer:
@@ -44,6 +50,8 @@ def make_writer(office: Office, period: str, today: date) -> Writer:
         is_rehearsal=office.is_rehearsal,
         qr_bill=settings.tax.qr_bill,
         qr_iban=settings.sender.compact_qr_iban,
+        payout_file=settings.writes_swiss_payouts,
+        account_holder=settings.account_holder,
     )
 
 
@@ -95,7 +103,13 @@ def community_of(office: Office) -> Party:
     """Return the community's name, address, tax and bank details for documents and payments."""
     sender = office.settings.sender
     fields = {name: getattr(sender, name) for name in sender.__struct_fields__}
-    del fields["qr_iban"]  # Documents hold it outside their parties, whose stored form is fixed.
+    # Documents hold these outside their parties, whose stored form is fixed.
+    del fields["qr_iban"], fields["account_holder"]
     fields["iban"] = "".join(sender.iban.split())  # people write it in groups of four
     fields["bic"] = bic.compact(sender.bic)
     return Party(id="1", name=office.settings.name, country=office.settings.country, **fields)
+
+
+def account_of(office: Office) -> Party:
+    """Return the community under the name of its account's holder, for everything a bank reads."""
+    return dataclasses.replace(community_of(office), name=office.settings.account_holder)

@@ -16,7 +16,12 @@ from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
 from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.periods.ended_holdings import clip_holdings
-from gridpact.community.periods.fee_rows import infer_schedule, list_fee_differences
+from gridpact.community.periods.fee_rows import (
+    infer_schedule,
+    list_fee_differences,
+    list_one_off_fees,
+    sum_fees,
+)
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.periods.manual_rows import match_rows, parse_row
 from gridpact.community.periods.series import BilledLine, Series, VatSpan, classify_vat
@@ -29,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from gridpact.community.invoicing import Vat
-    from gridpact.community.member_types import Member, Person
+    from gridpact.community.member_types import GroupSteps, Member, Person
     from gridpact.community.office import Office
     from gridpact.core.text.translation import Message
 
@@ -61,6 +66,10 @@ class BillingFacts:
     @cached_property
     def _statuses(self) -> dict[str, str | dict[date, str]]:
         return {member: person.member.vat_timeline for member, person in self.people.items()}
+
+    @cached_property
+    def _groups(self) -> dict[str, GroupSteps]:
+        return {member: person.member.group_steps for member, person in self.people.items()}
 
     @cached_property
     def lines(self) -> dict[Series, list[BilledLine]]:
@@ -132,22 +141,31 @@ class BillingFacts:
             self._first_day if first_day < self._first_day <= last_day else first_day,
             FeeSchedule(label, *self.fees),
             {"": settings.vat} | self._statuses,
+            groups=self._groups if any(fee.group for fee in self.fees.others.values()) else {},
         )
 
     def get_billed_member(self, member_id: str, period: str) -> Member:
-        """Return a member with the metering points by which a period's fees are billed.
+        """Return a member with the metering points and groups by which a period's fees are billed.
 
         On ended days, fees follow a handover only once it is billed, as the energy does.
         """
         member, record = self.people[member_id].member, self.ended_holdings.get(member_id)
-        if record is None or period not in self.closed:
+        if period not in self.closed:
+            return member
+        if (steps := self.get(period).groups.get(member_id)) is not None:
+            member = replace(member, group_steps=steps)
+        if record is None:
             return member
         later = clip_holdings(member.holdings, record.last_day + timedelta(days=1))
         return replace(member, holdings=(*record.billed, *later))
 
     def has_parties(self, series: Series) -> bool:
-        """Return whether no party to a series is erased."""
-        return all(party in self.people for party in series.parties if party)
+        """Return whether a series can get documents: no party is erased or community-owned."""
+        return all(p in self.people and not self.is_own(p) for p in series.parties if p)
+
+    def is_own(self, member_id: str) -> bool:
+        """Return whether a member is the community itself."""
+        return member_id in self.people and self.people[member_id].member.is_own
 
     def list_days(self, period: str) -> list[date]:
         """Return a period's billed days."""
@@ -170,10 +188,42 @@ class BillingFacts:
     ) -> Iterator[BilledLine]:
         """Yield the fees of a period on a member's valid or cancelled invoices."""
         for item in self.lines.get(Series(member, "invoice"), ()):
-            adjustment = item.line.adjustment
-            owner = adjustment.period if adjustment else item.period
-            if item.line.is_fee and (owner, item.is_valid) == (period, is_valid):
+            if item.line.is_fee and (item.billed_period, item.is_valid) == (period, is_valid):
                 yield item
+
+    def list_billed_elsewhere(self, member: str, period: str) -> set[str]:
+        """Return the keys of the one-off fees that a member is billed for other periods."""
+        return list_one_off_fees(
+            item
+            for item in self.lines.get(Series(member, "invoice"), ())
+            if item.is_valid and item.billed_period != period
+        )
+
+    def find_first_due_day(self, period: str) -> date:
+        """Return the first day whose one-off fees a period bills.
+
+        The first invoiced period also bills those of earlier days, such as its year's fee, unless
+        another program has billed these days.
+        """
+        first_day = self.office.settings.days_of(period)[0]
+        if first_day > self._first_invoiced_day:
+            return first_day
+        return min(first_day, self.office.settings.first_billed_day or date.min)
+
+    @cached_property
+    def _first_invoiced_day(self) -> date:
+        return min((self.office.settings.days_of(p)[0] for p in self.closed), default=date.max)
+
+    def sum_missing_fees(
+        self, member_id: str, period: str, member: Member, schedule: FeeSchedule
+    ) -> tuple[int, int]:
+        """Return `sum_fees` of the correction that a version of a member and the fees needs."""
+        rows = list_fee_differences(
+            *(member, schedule, self.list_days(period), list(self.select_fees(member_id, period))),
+            since=self.find_first_due_day(period),
+            billed_elsewhere=self.list_billed_elsewhere(member_id, period),
+        )
+        return sum_fees(rows)
 
     def get_vat(self, series: Series, day: date) -> Vat:
         """Return the VAT on a day's delivery: as it was invoiced, unless that has been corrected.

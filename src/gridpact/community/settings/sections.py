@@ -35,6 +35,8 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """SEPA creditor identifier, required for direct debits."""
     qr_iban: str = ""
     """Swiss QR-IBAN of the same account; QR-bills then name it, with a QR reference."""
+    account_holder: Annotated[str, Meta(max_length=70)] = ""
+    """Name on the account, which banks verify on a transfer; by default the community's name."""
 
     @property
     def compact_qr_iban(self) -> str:

@@ -11,11 +11,17 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_bills
-from gridpact.community.database.totals import Totals, select_reference_periods, select_totals
+from gridpact.community.database.totals import (
+    Totals,
+    select_reference_periods,
+    select_totals,
+    sum_recurring_cents,
+)
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import read_owners
+from gridpact.community.payments.manual_payouts import check_manual_payouts
 from gridpact.community.payments.returned_debits import check_new_attempts
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.readings.allocation_balance import describe_imbalance
@@ -62,7 +68,7 @@ def check_drafts(
     drafted: Counter[tuple[str, str, bool]] = Counter()
     for bill in bills:
         for document in bill.documents:
-            cents = document.owed_cents if document.kind == "invoice" else -document.owed_cents
+            cents = sum_recurring_cents(document)
             drafted[bill.member, period, cents > 0] += abs(cents)
     corrected = _list_corrected_days(office, bills, {period})
     spans = [*corrected, office.settings.days_of(period)]
@@ -71,8 +77,14 @@ def check_drafts(
         for days in spans
         for text in describe_held_days(office.folder, DayRange(min(days), max(days)))
     )
-    members = {member for member, *_ in drafted}
+    members, closed = {member for member, *_ in drafted}, {bill.member for bill in bills}
+    own = (
+        Message("{name} is community-owned, and gets no document.", name=person.member.name)
+        for person in read_people(office.folder)
+        if person.member.is_own and person.id in closed
+    )
     return [
+        *list_findings("community_owned", Level.NOTE, own),
         *list_findings("held_files", Level.CONFIRM, held),
         *check_pending_requests(office, members, office.settings.days_of(period)[1]),
         *_check(office, {period: members}, drafted, corrected, today),
@@ -99,6 +111,7 @@ def check_batches(office: Office, batches: Sequence[Batch], today: date) -> list
     return [
         *check_pending_requests(office, member_ids),
         *check_new_attempts(office, batches, today),
+        *check_manual_payouts(office, (item for batch in batches for item in batch.items)),
         *_check(office, members, Counter(), _list_corrected_days(office, bills, members), today),
     ]
 

@@ -21,7 +21,7 @@ from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
 from gridpact.community.periods.differences import adopt_settings, find_price_changes
-from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.documents import ENERGY_KINDS
 from gridpact.community.periods.ended_amounts import EndedAmounts, EndedTerms, compare_terms
 from gridpact.community.periods.ended_holdings import (
     adopt_holdings,
@@ -168,7 +168,7 @@ def _plan_open_days(office: Office, plan: CorrectionPlan) -> Counter[tuple[Serie
         for sign, entries in ((-1, office.entries), (1, state.entries)):
             value = entries[key].value if key in entries else None
             for line in value.lines if isinstance(value, MemberDay) else ():
-                if kind := KINDS.get(line.kind):  # A line is positive in the member's favour.
+                if kind := ENERGY_KINDS.get(line.kind):  # + is in the member's favour.
                     direction = -1 if kind == "invoice" else 1
                     amounts[Series(person.id, kind), day] += sign * direction * line.amount_nano
     return amounts
@@ -221,7 +221,8 @@ def _plan_rows(
     text = translator.gettext("Correction: energy, difference to the invoiced amount")
     groups: dict[tuple[str, Series], list[date]] = defaultdict(list)
     for series, day in sorted({*ended.net_nano, *ended.unknown}):
-        groups[settings.period(day), series].append(day)
+        if facts.has_parties(series):
+            groups[settings.period(day), series].append(day)
     for (period, series), days in groups.items():
         member, kind, _ = series
         for _, group in groupby(days, partial(facts.get_vat, series)):

@@ -11,7 +11,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods import differences
 from gridpact.community.periods.agreed_fees import get_configured_fees
 from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.documents import ENERGY_KINDS, KINDS
 from gridpact.community.periods.facts import BillingFacts
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.series import Series
@@ -51,7 +51,7 @@ def list_differences(office: Office, period: str) -> list[differences.Difference
 
 
 def _list_series(facts: BillingFacts) -> list[Series]:
-    """Return the series without an erased party. A new holder has corrections, but no document."""
+    """Return the series that get documents. A new holder has corrections, but no document."""
     own = [Series(member, kind) for member in facts.people for kind in ("invoice", "self_billed")]
     return list(filter(facts.has_parties, dict.fromkeys([*own, *facts.lines])))
 
@@ -67,7 +67,7 @@ def iterate_adjustments(facts: BillingFacts, party: str = "") -> Iterator[tuple[
 def iterate_waiting_energy(
     facts: BillingFacts, periods: Collection[str]
 ) -> Iterator[tuple[Series, date, int, int]]:
-    """Yield the series, day, Wh and net nano of each ledger line that corrects some periods."""
+    """Yield the series, day, shared Wh and net nano of each line that corrects some periods."""
     if not (periods := [period for period in periods if period in facts.closed]):
         return
     with facts.office.ledger() as store:
@@ -75,8 +75,9 @@ def iterate_waiting_energy(
         for series, period in product(_list_series(facts), periods):
             sign = -1 if series.kind == "invoice" else 1  # On the ledger, + is a credit.
             for line in index.list_corrections(series.member, period, series.issuer):
-                if KINDS.get(line.kind) == series.kind:
-                    yield series, get_day(line), get_energy_wh(line), sign * line.amount_nano
+                if ENERGY_KINDS.get(line.kind) == series.kind:
+                    shared_wh = get_energy_wh(line) if line.kind in KINDS else 0
+                    yield series, get_day(line), shared_wh, sign * line.amount_nano
 
 
 def list_waiting_rows(office: Office, party: str = "") -> list[PendingCorrection]:

@@ -10,13 +10,16 @@ from gridpact.community.database.answers import read_answers
 from gridpact.community.database.doubtful_columns import read_doubtful_columns
 from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import list_ended_days
+from gridpact.community.member_types import key_of
 from gridpact.community.membership.column_mapping import FEE, ColumnQuestion
 from gridpact.community.membership.terms import split_by_price
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, command_line
 from gridpact.community.question_types import Question
+from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.tariffs.steps import convert_tariffs
+from gridpact.community.views.fee_questions import ask_about_groups
 from gridpact.core.text.translation import Message, join_messages, verbatim
 from gridpact.energy.tables.calendar import LAST_DATE
 
@@ -34,10 +37,12 @@ _Row = tuple["Member", "Holding"]
 
 def ask_about_terms(office: Office, members: Sequence[Member]) -> Iterator[Question]:
     """Yield the questions about the members' prices and payments, which an import shows too."""
-    settings = office.settings
+    settings, members = office.settings, [member for member in members if not member.is_own]
+    yield from _ask_about_own_account(office, members)
     if "tariff" in get_mode(office).price_fields:
         # No answer could change an ended day, or one that has the prices of a market.
         first_day = max(list_ended_days(office), default=date.min) + timedelta(1)
+        first_day = max(first_day, settings.first_billed_day or date.min)
         rows = [
             (member, holding)
             for member in members
@@ -48,6 +53,7 @@ def ask_about_terms(office: Office, members: Sequence[Member]) -> Iterator[Quest
         yield from _ask_about_tariffs(office, rows)
         if settings.has_own_prices(LAST_DATE):
             yield from _ask_about_losses(office, rows)
+    yield from ask_about_groups(office, members)
     has_mandates = any(member.mandate for member in members)
     if has_mandates and settings.general_profile.sepa and not settings.sender.creditor_id:
         text = Message(
@@ -56,6 +62,32 @@ def ask_about_terms(office: Office, members: Sequence[Member]) -> Iterator[Quest
         )
         finding = Finding("creditor_id_missing", Level.WARNING, text)
         yield Question("creditor-id", finding, changes_documents=False)
+
+
+def _ask_about_own_account(office: Office, members: Sequence[Member]) -> Iterator[Question]:
+    """Name the members with the community's IBAN that have days which are not invoiced yet."""
+    account = key_of(office.settings.sender.iban)
+    if not (same := [item for item in members if account and key_of(item.party.iban) == account]):
+        return
+    first_day = first_unbilled_day(office)
+    if not (names := [m.name for m in same if any(h.last_day >= first_day for h in m.points)]):
+        return
+    text = Message(
+        "The IBAN of {names} is the community's own, so bank files leave these amounts out.",
+        names=_name_some(", ", names),
+    )
+    remedy = Message(
+        "Mark the community's own plant or charger as “Community-owned”, in the member form or in "
+        "a column of that name. Otherwise correct the IBAN."
+    )
+    # An organiser may sell energy as a member, and be paid directly to the same account.
+    is_organiser = get_mode(office).issuer == "seller"
+    if is_organiser:
+        remedy = Message("Correct the IBAN, unless this member is the organiser.")
+    finding = Finding("own_iban", Level.CONFIRM, join_messages(" ", text, remedy))
+    # The answer is stored without a member, so it must hold no names that an erasure would miss.
+    numbers = " ".join(sorted(member.party.id for member in same))
+    yield Question("own-iban", finding, numbers, changes_documents=not is_organiser)
 
 
 def _ask_about_tariffs(office: Office, rows: Sequence[_Row]) -> Iterator[Question]:
@@ -109,17 +141,15 @@ def _ask_about_losses(office: Office, rows: Sequence[_Row]) -> Iterator[Question
 
 def ask_about_column(office: Office, column: ColumnQuestion) -> Question:
     """Return the question about an unused column of an imported table."""
-    message, is_fee = column.doubt, column.field == FEE
-    if not is_fee:
-        choice = f"{column.column}={column.field}"
-        command = command_line("members", office.folder, "TABLE", "--column", choice)
-        remedy = verbatim(f"To use it, run `{command}`.")
-        message = join_messages(" ", message, remedy).in_browser(message)
+    choice = f"{column.column}={column.field}"
+    command = command_line("members", office.folder, "TABLE", "--column", choice)
+    remedy = verbatim(f"To use it, run `{command}`.")
+    message = join_messages(" ", column.doubt, remedy).in_browser(column.doubt)
     return Question(
         f"column:{column.column}",
         Finding("column_doubtful", Level.CONFIRM, message),
         column.field,
-        changes_documents=not is_fee or office.settings.has_fees,
+        changes_documents=column.field != FEE or office.settings.has_fees,
     )
 
 

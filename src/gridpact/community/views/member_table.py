@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from gridpact.community.member_types import Person
 from gridpact.community.membership.cells import escape_formula
+from gridpact.community.membership.fee_groups import format_groups
 from gridpact.community.membership.fields import SITE_LABELS, format_details, format_point
 from gridpact.community.membership.vat_statuses import format_statuses
 from gridpact.community.modes.base import PRICE_FIELDS
@@ -49,6 +50,8 @@ _HEADERS = {
     "vat": ("VAT status", "USt-Status"),
     "vat_id": ("VAT id", "UID"),
     "tax_number": ("Tax number", "Steuernummer"),
+    "group": ("Fee group", "Beitragsgruppe"),
+    "own": ("Community-owned", "Gemeinschaftseigen"),
 }
 _GERMAN_VALUES = {
     "consumption": "Verbrauch",
@@ -74,6 +77,7 @@ HINTS = {
     "percent": Message("The part of the energy that is shared. Empty means 100 %."),
     "share": Message("The share of the community's generation, if the sharing key is static."),
     "tariff": Message("The name of a tariff in the settings."),
+    "group": Message("A fee that names a group is billed only to its members."),
     "price": Message("Empty means the tariff's price, or else the common one."),
     "plant": Message("For forecasts and certificates. With the battery, it limits offers."),
     "battery": Message("The power at which it discharges, not its capacity."),
@@ -84,6 +88,10 @@ HINTS = {
     "mandate": Message("Empty means the member number."),
     "last_used": Message("Only for a mandate that was in use before."),
     "vat_id": Message("A business that feeds in needs a VAT id or a tax number."),
+    "own": Message(
+        "Yes for the community's own plant or charger. It shares energy, but gets no documents, "
+        "fees or payments, and needs no address, IBAN or VAT status."
+    ),
 }
 Rows = list[list[str]]
 
@@ -102,14 +110,15 @@ def tabulate_members(office: Office, people: Sequence[Person], translator: Trans
     for person in members:
         details = format_details(person.member, sites[person.id])
         details["vat"] = format_statuses(person.member, statuses, "ab" if is_german else "from")
+        details["group"] = format_groups(person.member.group_steps, "ab" if is_german else "from")
         for holding in person.member.points:
             cells = details | format_point(person.member, holding)
             for key in ("percent", "share", "price", "plant", "battery"):
                 cells[key] = cells[key].replace(".", translator.decimal_symbol)
             cells |= {key: f"{cells[key]} %" for key in ("percent", "share") if cells[key]}
             if is_german:
-                choices = ("direction", "state", "household")
-                cells |= {key: _GERMAN_VALUES[cells[key]] for key in choices}
+                choices = ("direction", "state", "household", "own")
+                cells |= {key: _GERMAN_VALUES[cells[key]] for key in choices if cells[key]}
             rows.append([cells[key] for key in keys])
             # The reader sums the power of all rows.
             details |= {"plant": "", "battery": "", "technology": ""}
@@ -157,6 +166,8 @@ def write_workbook(rows: Rows, settings: Settings, translator: Translator) -> by
 def _list_keys(settings: Settings) -> list[str]:
     mode = find_mode(settings.market)
     unused = {*SITE_LABELS, *PRICE_FIELDS} - {*mode.site_fields, *mode.price_fields}
+    if mode.issuer == "seller":
+        unused.add("own")
     return [key for key in _HEADERS if key not in unused]
 
 

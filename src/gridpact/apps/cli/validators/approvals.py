@@ -39,6 +39,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     from gridpact.community.governance.notice_summaries import summarize_notices
     from gridpact.community.governance.pending_readings import encode_days, read_pending_days
     from gridpact.community.payments.approval_summaries import (
+        sum_undocumented_bills,
         summarize_bookings,
         summarize_requests,
     )
@@ -55,7 +56,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     with read_ledger(folder / LEDGER) as view:
         requests, bookings = summarize_requests(view), summarize_bookings(view)
         days, notices = read_pending_days(view), summarize_notices(view)
-        witness = get_witness(view)
+        witness, undocumented = get_witness(view), sum_undocumented_bills(view)
         releasers = list_releasers(view.genesis, view) if witness else []
     if as_json:
         print_json(
@@ -66,6 +67,14 @@ def list_(folder: Folder, as_json: Json = False) -> None:
                 "releasers": releasers,
                 "days": encode_days(days),
                 "notices": [notice.to_json() for notice in notices],
+                "undocumented": [
+                    {
+                        "member": name,
+                        "debit_nano": debit.amount_nano,
+                        "credit_nano": credit.amount_nano,
+                    }
+                    for name, (debit, credit) in undocumented.items()
+                ],
             }
         )
         return
@@ -88,6 +97,11 @@ def list_(folder: Folder, as_json: Json = False) -> None:
         )
         basis = f"approved by {', '.join(item.approvals)}" if item.approvals else "within the limit"
         typer.echo(f"  {item.time:%Y-%m-%d} {item.member}: {item.reason}, {amounts}, {basis}")
+    if undocumented:
+        typer.echo("bills without a document, which only the community's own points should have:")
+    for name, (debit, credit) in undocumented.items():
+        unbilled, unpaid = money_with_code(*debit), money_with_code(*credit)
+        typer.echo(f"  {name}: {unbilled} not invoiced and {unpaid} not credited so far")
 
 
 @approval.command()

@@ -30,9 +30,12 @@ from gridpact.community.invoicing.payment_code import draw_payment_code
 from gridpact.community.invoicing.pdf import format_address, page_of
 from gridpact.community.invoicing.qr_bill import accepts_qr_bills, is_qr_iban, make_qr_bill
 from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.payments.other_items import read_shares
 from gridpact.community.periods.issue_log import DOCUMENTS, issued_documents
 from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.community.views.anchoring import find_anchor_day, format_verify_command, read_contact
+from gridpact.community.views.books.labels import KINDS
+from gridpact.community.views.books.shares import AMOUNTS, describe_holder
 from gridpact.community.views.document_texts import translate_document
 from gridpact.community.views.meters import list_meters
 from gridpact.community.views.office_copy import require_copied
@@ -88,9 +91,15 @@ def list_invoices(request: WebRequest) -> Response[str]:
     """List the member's documents, below its money summary."""
     context = get_context(request)
     rows, snapshot = list_rows(context), context.community.read()
+    person = require_person(context)
+    shares, dues = read_shares(context.folder.path).get(person.id), snapshot.list_dues(person.id)
     return render(
         request,
         "member/invoices.html",
+        holder=shares and describe_holder(person.id, person.member.party, shares),
+        share_amounts=AMOUNTS,
+        unpaid_shares=[due for due in dues if due.item.balance_type == "share" and due.cents > 0],
+        iban=iban.format(snapshot.office.settings.sender.iban),
         rows=rows,
         summary=snapshot.money.summarize(context.member),
         sums=sum_open_amounts(snapshot, context.member),
@@ -200,6 +209,8 @@ def _list_balance(snapshot: Snapshot, row: InvoiceRow, rows: list[InvoiceRow]) -
             own.append(BalanceRow(Message("This invoice"), cents))
         elif item.balance_type == "opening_balance":
             others.append(BalanceRow(Message("Opening balance"), cents))
+        elif item.balance_type in ("share", "repayment"):
+            others.append(BalanceRow(KINDS[item.balance_type], cents))
         elif item.balance_type:
             others.append(BalanceRow(Message("Payment on account"), cents))
         else:
@@ -235,6 +246,8 @@ def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
     if document.is_direct:
         seller = snapshot.people.get(row.bill.seller)
         account = seller.member.party.iban if seller else ""
+    else:  # The holder may have been entered since, because a bank has warned about the name.
+        payee = replace(payee, name=snapshot.office.settings.account_holder)
     if account != payee.iban and iban.is_valid(account):  # the payee has changed its bank
         payee = replace(payee, iban=account, bic="")
     name, account, reference, picture = payee.name, payee.iban, document.reference, ""

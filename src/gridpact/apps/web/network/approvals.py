@@ -17,7 +17,11 @@ from gridpact.community.actions import oversight
 from gridpact.community.actions.approvals import answer_request
 from gridpact.community.governance.notice_summaries import summarize_notices
 from gridpact.community.governance.pending_readings import group_by_month, read_pending_days
-from gridpact.community.payments.approval_summaries import summarize_bookings, summarize_requests
+from gridpact.community.payments.approval_summaries import (
+    sum_undocumented_bills,
+    summarize_bookings,
+    summarize_requests,
+)
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.limits.approvals import list_approvers
@@ -78,13 +82,14 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
         requests, bookings = summarize_requests(view), summarize_bookings(view)
         months, notices = group_by_month(read_pending_days(view)), summarize_notices(view)
         voter, partners = find_voter(request, view), list_approvers(view.genesis, view)
-        releasers = list_releasers(view.genesis, view)
+        releasers, undocumented = list_releasers(view.genesis, view), sum_undocumented_bills(view)
     return render(
         request,
         "network/approvals.html",
         form=form,
         requests=requests,
         bookings=bookings,
+        undocumented=undocumented,
         months=months.values(),
         notices=notices,
         voter=voter,

@@ -160,7 +160,9 @@ def _make_task(office: Office, name: str, bill: ClosedBill, first_number: int) -
     ]
     # `require_explained_totals` has proved that the rest consists of nothing else.
     rest_nano = sum(map(total_nano, bill.documents)) - (on_ledger.total_nano if on_ledger else 0)
-    charges = [Charge("fees, taxes and rounding", rest_nano)] if rest_nano else []
+    # Without documents it takes the whole bill back, so that nobody owes anything for it.
+    text = "fees, taxes and rounding" if documents else "closed without a document"
+    charges = [Charge(text, rest_nano)] if rest_nano else []
     return Task(
         Kind.ISSUE_DOCUMENTS,
         IssueDocuments(MARKET, bill.member, name, first_number, 0),

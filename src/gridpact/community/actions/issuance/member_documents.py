@@ -52,6 +52,8 @@ def documents_of(
     Raises:
         InputError: a detail that the law or the bank requires is missing.
     """
+    if person.member.is_own:  # Nobody supplies itself, so there is neither income nor VAT.
+        return []
     settings, profile, mode = office.settings, office.settings.tax, get_mode(office)
     member = dataclasses.replace(person.member, party=party_of(person))
     first_day, last_day = settings.days_of(period)

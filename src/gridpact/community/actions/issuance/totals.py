@@ -37,6 +37,8 @@ def require_explained_totals(
         )
     }
     for bill in bills:
+        if facts.is_own(bill.member) and not bill.documents:
+            continue  # The community's own lines belong on no document.
         # A bill of a former period length has handed all its lines to other bills.
         is_obsolete = bill.bill not in ("", name_bill(period, bill.seller), *replaced)
         lines = [] if is_obsolete else index.list_invoiced(bill.member, period, bill.seller)
@@ -74,6 +76,11 @@ def _compare_with_ledger(
         for line, item in items
         if item not in (None, "energy")
     }
+    rest_wh: Counter[str | None] = Counter()
+    for row in rows:
+        rest_wh[row.type] += row.quantity_milli if row.unit == "kWh" else 0
+    for line, item in items:
+        rest_wh[item] -= get_energy_wh(line)
     if (
         2 * abs(rest_nano)
         > (sum(bool(row.item) for row in rows) + 2 * len(lump_sums)) * NANO_PER_CENT
@@ -81,10 +88,8 @@ def _compare_with_ledger(
         yield Message(
             "The draft differs from the ledger by {amount}.", amount=Money(rest_nano, currency)
         )
-    elif rest_wh := sum(row.energy_wh for row in rows) - sum(
-        get_energy_wh(line) for line, item in items if item == "energy"
-    ):
-        yield Message("The draft differs from the ledger by {energy} Wh.", energy=rest_wh)
+    elif energy_wh := rest_wh["energy"] or rest_wh["grid-energy"]:
+        yield Message("The draft differs from the ledger by {energy} Wh.", energy=energy_wh)
     for document in documents:
         amounts = [
             Row("", line.quantity_milli, line.price_micro, item=line.item).amount_nano

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
 from gridpact.community.actions.issuance.period_facts import store_inferred_facts
+from gridpact.community.actions.registration.ownership import keep_ownership, require_same_ownership
 from gridpact.community.agents import read_instructions, send_instructions
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.ended_holdings import read_ended_holdings, save_ended_holdings
@@ -121,6 +122,8 @@ def update_of(office: Office, path: Path, columns: Mapping[str, str] | None = No
         remembered=read_mappings(office.folder),
     )
     people = keep_first_days(office.folder, known, identify_entries(office, known, table.entries))
+    if not table.marks_own:  # Another program's export never has the column.
+        people = keep_ownership(known, people)
     update = plan_update(correct_open_tariffs(office), known, people, table.entries)
     return update._replace(
         remarks=[*_warn_about_table(office, table, people), *update.remarks],
@@ -162,6 +165,7 @@ def plan_update(
     """
     mode = get_mode(office)
     mode.check_members(known, people)
+    require_same_ownership(office, known, people)
     tasks = plan_enrolment(office, people)
     with_new_terms = {
         task.body.participant for task in tasks if isinstance(task.body, SetMembership)
@@ -199,7 +203,8 @@ def plan_update(
     old_buses = read_buses(office.folder) if buses else {}
     moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
     touched = {*plants, *moves, *with_new_terms}
-    waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
+    billed = set(filter(office.settings.bills_day, open_days))
+    waiting = {day: names for day, names in settlement.waiting.items() if day in billed}
     ended = plan_records(office, known, people)
     asked, ended_remarks = _check_ended_days(office, known, people, ended)
     unapplied = [*warn_about_past_days(office, before, people, asked), *ended_remarks]

@@ -12,7 +12,7 @@ from gridpact.community.invoicing.labels import REHEARSAL, list_tax_numbers, mar
 from gridpact.community.invoicing.payment_code import draw_payment_code
 from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.invoicing.qr_bill import QrBill, accepts_qr_bills
-from gridpact.community.periods.documents import community_of
+from gridpact.community.periods.documents import account_of, community_of
 from gridpact.community.typesetting import typeset
 from gridpact.community.views.books.tables import Table, format_cell
 from gridpact.core.errors import InputError, Problem
@@ -59,10 +59,10 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
     title, parts = translator.render(letter.title), letter.parts
     if office.is_rehearsal:
         parts = [REHEARSAL, *(part for part in parts if not isinstance(part, Transfer))]
-    slips = []
+    account, slips = account_of(office), []
     if recipient and settings.general_profile.qr_bill and accepts_qr_bills(community):
         transfers = [part for part in parts if isinstance(part, Transfer)]
-        slips = [_draw_slip(part, community, recipient, title, settings) for part in transfers]
+        slips = [_draw_slip(part, account, recipient, title, settings) for part in transfers]
     if slips:
         note = Message(
             "Please pay with the QR-bill on the last page.",
@@ -79,7 +79,7 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
         "sender": format_address(community),
         "contact": [line for line in (community.email, *numbers) if line],
         "recipient": format_address(recipient, community.country) if recipient else [],
-        "parts": [_lay_out(part, community, translator, settings) for part in parts],
+        "parts": [_lay_out(part, account, translator, settings) for part in parts],
         "slips": slips,
         "page": translator.gettext("Page {page} of {pages}", page="{page}", pages="{pages}"),
     }

@@ -24,7 +24,7 @@ def list_current_members(people: Iterable[Person], today: date) -> list[Person]:
     current = (
         person
         for person in people
-        if not person.is_forgotten
+        if not (person.is_forgotten or person.member.is_own)
         and any(item.state != "refused" and item.last_day >= today for item in person.member.points)
     )
     return sorted(current, key=lambda person: person.member.name.casefold())

@@ -15,7 +15,6 @@ from gridpact.apps.web.office.tasks import Task
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.community.actions.questions import LeaveAsItIs, hash_question
-from gridpact.community.membership.column_mapping import FEE
 from gridpact.community.views.questions import list_questions
 from gridpact.core.text.translation import Message
 
@@ -37,6 +36,16 @@ _REMEDIES = {
         Message("Review prices"),
         f"{_SETTINGS}/prices",
     ),
+    "group_without_fee": (
+        Message("A fee group has no fee"),
+        Message("Add fee"),
+        f"{_SETTINGS}/prices/fees",
+    ),
+    "fee_without_members": (
+        Message("Nobody pays a fee"),
+        Message("Show members"),
+        "/office/members",
+    ),
     "one_off_fee_moved": (
         Message("A billed fee has a new date"),
         Message("Edit the settings file"),
@@ -52,6 +61,11 @@ _REMEDIES = {
         Message("Enter details"),
         f"{_SETTINGS}/sender",
     ),
+    "own_iban": (
+        Message("A member has the community's IBAN"),
+        Message("Show members"),
+        "/office/members",
+    ),
     "column_doubtful": (
         Message("A column of the member table is not used"),
         Message("Import the table"),
@@ -66,6 +80,11 @@ _REMEDIES = {
         Message("A member's meter reader differs"),
         Message("Show readings"),
         "/office/readings",
+    ),
+    "share_not_repaid": (
+        Message("A former member holds shares"),
+        Message("Repay"),
+        "/office/reports/shares",
     ),
     "supplier_duties": (
         Message("Large plants bring a supplier's duties"),
@@ -113,8 +132,8 @@ def _build_task(question: Question) -> Task:
     title, action, path = _REMEDIES[finding.code]
     if finding.code == "tariff_without_price":
         path += f"?{urlencode({'tariff': finding.values['tariff']})}"
-    elif (finding.code, question.value) == ("column_doubtful", FEE):  # No field could take it.
-        action, path = Message("Add a manual row"), "/office/corrections"
+    elif finding.code == "share_not_repaid":
+        path += f"?repay={question.member}#enter"
     elif question.member and finding.code != "device_differs":
         action, path = Message("Enter details"), f"/office/members/{question.member}/edit"
     answer = {"question": question.id, "seen": hash_question(question)}

@@ -41,6 +41,7 @@ TECHNOLOGIES = {
 HOUSEHOLDS = {"yes": Message("Yes"), "no": Message("No")}
 _CHOICES = {
     "household": HOUSEHOLDS,
+    "own": HOUSEHOLDS,
     "direction": DIRECTIONS,
     "state": STATES,
     "technology": TECHNOLOGIES,

@@ -87,7 +87,8 @@ def _search_accounts(finances: Finances, row: BankRow, words: list[str]) -> Iter
         party = person.member.party
         text = f"{party.name} {party.street}".casefold()
         is_payer = party.name.casefold() in row.text.casefold() or "" != row.iban == party.iban
-        if not person.is_forgotten and (all(w in text for w in words) if words else is_payer):
+        has_account = not (person.is_forgotten or person.member.is_own)
+        if has_account and (all(w in text for w in words) if words else is_payer):
             yield make_account_item(person, row.day)
 
 
