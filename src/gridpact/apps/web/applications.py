@@ -15,8 +15,9 @@ from gridpact.apps.web.site import Part
 from gridpact.community.actions.registration.admission import compose_mandate
 from gridpact.community.actions.registration.field_reader import read_fields
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.applications import is_accepting, store_application
+from gridpact.community.membership.applications import JoiningTerms, is_accepting, store_application
 from gridpact.community.settings import Settings
+from gridpact.community.views.launch import read_legal_details
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
@@ -38,6 +39,7 @@ def submit_application(request: WebRequest) -> Response[Any]:
     if not is_accepting(folder):
         return _render_form(request, form)
     consent = read_consent(form, compose_mandate(settings, context.translator))
+    terms = _read_accepted_terms(form, context)
     fields = _read_applicant(form, settings, context)
     if not form.is_valid:
         return _render_form(request, form, 422)
@@ -46,7 +48,7 @@ def submit_application(request: WebRequest) -> Response[Any]:
         context.site.application_limiter.begin(
             fields["email"].casefold(), address, context.site.now_s()
         )
-        store_application(folder, fields, consent, context.now)
+        store_application(folder, fields, consent, context.now, terms)
     except RateLimitError as error:
         form.problems.append(
             Message(
@@ -79,6 +81,24 @@ def read_consent(form: Form, mandate: str) -> str:
     elif not form.read_flag("consent"):
         form.reject("consent", Message("Agree to the mandate, or choose payment by transfer."))
     return mandate
+
+
+def _load_terms(context: RequestContext) -> tuple[JoiningTerms | None, str]:
+    """Return the present terms, if there are any, and a hash of their wording."""
+    details = read_legal_details(context.folder.path)
+    terms = JoiningTerms(details.terms, details.terms_summary)
+    return terms if terms.text else None, sha256("\0".join(terms).encode()).hex()
+
+
+def _read_accepted_terms(form: Form, context: RequestContext) -> JoiningTerms | None:
+    """Return the present terms, and reject the form unless it has accepted this very wording."""
+    terms, digest = _load_terms(context)
+    if terms and form.values.get("terms_wording") != digest:
+        form.values["accepts_terms"] = ""
+        form.reject("accepts_terms", Message("The terms have changed. Please read them again."))
+    elif terms and not form.read_flag("accepts_terms"):
+        form.reject("accepts_terms", Message("Accept the terms to apply."))
+    return terms
 
 
 def _read_applicant(form: Form, settings: Settings, context: RequestContext) -> dict[str, str]:
@@ -130,6 +150,7 @@ def _render_form(request: WebRequest, form: Form, status: int = 200) -> Response
             request, "applications/closed.html", status=404, contact=settings.sender.email
         )
     mandate = compose_mandate(settings, context.translator)
+    terms, terms_wording = _load_terms(context)
     return render(
         request,
         "applications/form.html",
@@ -137,6 +158,9 @@ def _render_form(request: WebRequest, form: Form, status: int = 200) -> Response
         form=form,
         mandate=mandate,
         wording=digest_mandate(mandate),
+        keeps_supplier=not settings.bills_grid_import(context.today),
+        terms=terms,
+        terms_wording=terms_wording,
     )
 
 

@@ -20,7 +20,7 @@ from gridpact.core.text.translation import Message
 
 @dataclass(frozen=True)
 class SaveLegalDetails(DirectAction[None]):
-    """Replace the office's entries for the legal notice and the privacy page."""
+    """Replace the office's entries for the legal notice, the privacy page and the terms."""
 
     details: LegalDetails
     name = "legal-details"

@@ -1,4 +1,4 @@
-"""Store of membership applications, which later serve as the proof of a mandate.
+"""Store of membership applications, which later prove a mandate and the accepted terms.
 
 It is a database of its own, because visitors write to it without the office's lock or key.
 """
@@ -9,6 +9,7 @@ import json
 from collections.abc import Mapping
 from datetime import datetime
 from pathlib import Path
+from sqlite3 import Row
 from typing import NamedTuple
 
 from gridpact.community.member_types import Person
@@ -22,7 +23,7 @@ _SCHEMA = """
 CREATE TABLE IF NOT EXISTS applications (
     number INTEGER PRIMARY KEY AUTOINCREMENT,
     received TEXT NOT NULL,
-    fields TEXT NOT NULL,                   -- JSON, as submitted
+    fields TEXT NOT NULL,                   -- JSON, as submitted, with the accepted terms
     consent TEXT NOT NULL,
     member_id TEXT NOT NULL DEFAULT '',
     member_key TEXT NOT NULL DEFAULT '',
@@ -31,6 +32,13 @@ CREATE TABLE IF NOT EXISTS applications (
 CREATE TABLE IF NOT EXISTS switches (name TEXT PRIMARY KEY, is_on INTEGER NOT NULL) STRICT;
 """
 _TABLE = SideTable(FILE, "applications", _SCHEMA)
+
+
+class JoiningTerms(NamedTuple):
+    """The community's terms for its members, as plain text."""
+
+    text: str
+    summary: str
 
 
 class Application(NamedTuple):
@@ -50,6 +58,8 @@ class Application(NamedTuple):
     It identifies the member even if the id is reused.
     """
     is_approved: bool
+    terms: JoiningTerms | None = None
+    """The wording that the applicant accepted by sending the form, if the community had terms."""
 
 
 def is_accepting(folder: Path) -> bool:
@@ -64,14 +74,20 @@ def set_accepting(folder: Path, *, is_on: bool) -> None:
 
 
 def store_application(
-    folder: Path, fields: Mapping[str, str], consent: str, received: datetime
+    folder: Path,
+    fields: Mapping[str, str],
+    consent: str,
+    received: datetime,
+    terms: JoiningTerms | None = None,
 ) -> int:
     """Store validated fields durably and return the application's number; a repeat adds nothing.
 
     Raises:
         InputError: too many applications are pending.
     """
-    text = json.dumps(dict(fields), sort_keys=True, ensure_ascii=False)
+    # With the terms in the same row, no copy or erasure can have one without the other.
+    submitted = {**fields, "terms": terms._asdict()} if terms else dict(fields)
+    text = json.dumps(submitted, sort_keys=True, ensure_ascii=False)
     with _TABLE.write(folder) as db:
         pending = db.execute(
             "SELECT number, fields, consent FROM applications WHERE NOT is_approved"
@@ -132,15 +148,19 @@ def erase_applications(folder: Path, person: Person) -> None:
 
 def _select_applications(folder: Path, condition: str, *values: object) -> list[Application]:
     query = f"SELECT * FROM applications WHERE {condition} ORDER BY number"  # noqa: S608 - our own
-    return [
-        Application(
-            row["number"],
-            datetime.fromisoformat(row["received"]),
-            json.loads(row["fields"]),
-            row["consent"],
-            row["member_id"],
-            row["member_key"],
-            bool(row["is_approved"]),
-        )
-        for row in _TABLE.select(folder, query, *values)
-    ]
+    return [_read_application(row) for row in _TABLE.select(folder, query, *values)]
+
+
+def _read_application(row: Row) -> Application:
+    fields = json.loads(row["fields"])
+    terms = fields.pop("terms", None)
+    return Application(
+        row["number"],
+        datetime.fromisoformat(row["received"]),
+        fields,
+        row["consent"],
+        row["member_id"],
+        row["member_key"],
+        bool(row["is_approved"]),
+        JoiningTerms(**terms) if terms else None,
+    )

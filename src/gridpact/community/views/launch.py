@@ -16,7 +16,7 @@ DISMISSED = "launch-dismissed"
 
 
 class LegalDetails(msgspec.Struct, frozen=True):
-    """The plain texts that the legal notice and the privacy page need besides the settings."""
+    """The plain texts of the legal notice, the privacy page and the application form."""
 
     representatives: str = ""
     register: str = ""
@@ -30,6 +30,9 @@ class LegalDetails(msgspec.Struct, frozen=True):
     """The organisations that hold a copy of the ledger."""
     notice_text: str = ""
     privacy_text: str = ""
+    terms: str = ""
+    """The terms that an applicant must accept."""
+    terms_summary: str = ""
 
     def complete(self, settings: Settings) -> LegalDetails:
         """Return the details with the defaults that the settings provide."""

@@ -16,6 +16,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.change_requests import WithdrawChange
 from gridpact.community.actions.preferences import SavePreferences
 from gridpact.community.actions.types import Action
+from gridpact.community.membership.applications import find_approved
 from gridpact.community.membership.change_requests import list_own_requests
 from gridpact.community.membership.preferences import read_preferences
 from gridpact.community.membership.requested_values import (
@@ -88,6 +89,7 @@ def _render_details(request: WebRequest, form: Form) -> Response[str]:
         status=200 if form.is_valid else 422,
         form=form,
         member=person.member,
+        application=find_approved(folder, person.id),
         present={kind: read_values(person.member, kind) for kind in KEYS},
         pending={item.kind: item for item in requests if item.state == "pending"},
         earlier=[item for item in reversed(requests) if item.state != "pending"],

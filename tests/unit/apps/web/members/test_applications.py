@@ -5,13 +5,21 @@ from __future__ import annotations
 from datetime import date
 
 import pytest
+from lxml import html
 from tests.support.community_folder import ADA, BEN, TODAY
+from tests.unit.apps.web.conftest import join, sign_in
 from tests.unit.apps.web.members.conftest import change_settings, list_invalid_fields, submit
 from tests.unit.apps.web.office_client import words_of
 
+from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.rate_limit import FREE
 from gridpact.community.invoicing.types import Mandate
-from gridpact.community.membership.applications import list_pending, set_accepting
+from gridpact.community.membership.applications import (
+    FILE,
+    erase_applications,
+    list_pending,
+    set_accepting,
+)
 from gridpact.community.membership.directory import read_people
 
 CREDITOR = "AT61ZZZ01234567890"
@@ -68,6 +76,42 @@ def test_an_applicant_becomes_a_member_with_a_mandate(own, office, form):
     proof = words_of(office.get("/office/members/m3"))
     assert "for the account AT611904300234573201" in proof
     assert f"Creditor identifier: {CREDITOR}" in proof
+
+
+def test_the_accepted_wording_of_the_terms_is_kept_until_the_member_is_erased(own, office, form):
+    def publish(terms, summary="12 cents"):
+        texts = {"terms": terms, "terms_summary": summary}
+        return submit(office, office.get("/office/launch/legal"), "Save and publish", texts)
+
+    assert list_invalid_fields(publish("")) == ["terms"]
+    publish("First <b>wording")
+    first, accepting = office.get("/apply"), BEN_KERN | {"accepts_terms": "on"}
+    publish("First <b>wording", "13 cents")
+    second = office.get("/apply")
+    assert "13 cents" in words_of(second)
+    assert "<b>wording" not in second.text
+    # The first two pages were shown before the present terms, and the third is not ticked.
+    for page, fields in ((form, accepting), (first, accepting), (second, BEN_KERN)):
+        answer = submit(office, page, "Send application", fields)
+        assert (answer.status_code, list_invalid_fields(answer)) == (422, ["accepts_terms"])
+        assert not html.fromstring(answer.text).xpath("//*[@name='accepts_terms'][@checked]")
+    assert not list_pending(own)
+    submit(office, second, "Send application", accepting)
+    publish("Later wording", "")
+    review = office.get("/office/members/applications/1")
+    submit(office, submit(office, review, "Check and approve"), "Approve")
+    record = office.get("/office/members/m3/export").json()["application"]
+    assert record["terms"] == {"text": "First <b>wording", "summary": "13 cents"}
+    assert record["received"].startswith(str(TODAY))
+    pages = [review, office.get("/office/members/m3")]
+    join(office.app.state.site.accounts, "ben", Role.MEMBER, "m3")
+    office.cookies.clear()
+    sign_in(office, "ben")
+    for page in (*pages, office.get("/me/details")):
+        assert "First &lt;b&gt;wording" in page.text
+        assert "Later wording" not in page.text
+    erase_applications(own, read_people(own)[2])
+    assert b"wording" not in (own / FILE).read_bytes()
 
 
 def test_invalid_applications_are_not_stored(own, office, form):

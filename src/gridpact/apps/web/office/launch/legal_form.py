@@ -1,4 +1,4 @@
-"""The form for the legal notice and the privacy page."""
+"""The form for the legal notice, the privacy page and the terms on joining."""
 
 from __future__ import annotations
 
@@ -16,8 +16,9 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.launch import SaveLegalDetails
 from gridpact.community.views.launch import LegalDetails, read_legal_details
 from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
 
-LINE_MAX, TEXT_MAX = 300, 10_000
+LINE_MAX, TEXT_MAX, TERMS_MAX = 300, 10_000, 60_000
 
 
 @get("/launch/legal", sync_to_thread=True)
@@ -32,12 +33,15 @@ def save_legal_form(request: WebRequest) -> Response[Any]:
     """Store the details, which are public at once."""
     form = get_form(request)
     lines = ("representatives", "register", "phone", "hosting")
-    texts = ("validators", "notice_text", "privacy_text")
+    texts = ("validators", "notice_text", "privacy_text", "terms_summary")
     details = LegalDetails(
         email=ADDRESS.read(form, "email"),
+        terms=form.read_text("terms", max_length=TERMS_MAX, multiline=True),
         **{name: form.read_text(name, max_length=LINE_MAX) for name in lines},
         **{name: form.read_text(name, max_length=TEXT_MAX, multiline=True) for name in texts},
     )
+    if details.terms_summary and not details.terms:
+        form.reject("terms", Message("Enter the terms too, or remove their summary."))
     if form.is_valid:
         try:
             return redirect(request, PATH, perform(request, SaveLegalDetails(details)).summary)
