@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -15,7 +16,9 @@ from gridpact.apps.cli.office.commands import (
 )
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.trial import encode_trial, print_trial
 from gridpact.apps.cli.options import Json
+from gridpact.core.errors import InputError, Problem
 
 _DRAFT_KINDS = {
     "invoice": "invoice",
@@ -34,6 +37,14 @@ def close(
     ] = None,
     passphrase_file: Passphrase = None,
     dry_run: DryRun = False,
+    compare: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="TABLE",
+            help="With --dry-run: compare each member's total with another program's table. "
+            "The period may lie before the first billed day.",
+        ),
+    ] = None,
     strict: Strict = False,
     as_json: Json = False,
 ) -> None:
@@ -44,11 +55,16 @@ def close(
     Example: `gridpact community close sonnfeld 2026-11`
     """
     from gridpact.community.actions.billing import ClosePeriod
+    from gridpact.community.actions.types import Plan
+    from gridpact.community.views.trial import assume_billed, compare_totals
     from gridpact.core.text.amounts import counted
 
+    if compare and not dry_run:
+        raise InputError([Problem("--compare", "A comparison issues nothing. Add --dry-run.")])
     output = JsonOutput(command, as_json)
     runner = Runner(command, folder, passphrase_file, strict=strict)
     office, action = runner.office, ClosePeriod(period, day and day.date())
+    office = assume_billed(office, period) if compare else office
     # A dry run must not even complete an interrupted command.
     plan = action.plan(office, runner.session.today) if dry_run else runner.plan(action)
     runner.report(plan.findings)
@@ -58,13 +74,21 @@ def close(
             for bill in plan.preview
             for item in bill.documents
         ]
-        for document in (document for bill in plan.preview for document in bill.documents):
-            kind = _DRAFT_KINDS[document.purpose]
-            amount = f"{document.total_cents / 100:,.2f} {office.settings.currency}"
-            typer.echo(f"{document.number}: {kind} for {document.member.name}, {amount}")
+        results: dict[str, object] = {"drafts": drafts}
+        if compare:
+            trial = compare_totals(office, period, plan.preview, compare)
+            print_trial(trial, office.settings.currency)
+            runner.report([trial.verdict])
+            plan = Plan(plan.preview, [*plan.findings, trial.verdict])
+            results["comparison"] = encode_trial(trial)
+        else:
+            for document in (document for bill in plan.preview for document in bill.documents):
+                kind = _DRAFT_KINDS[document.purpose]
+                amount = f"{document.total_cents / 100:,.2f} {office.settings.currency}"
+                typer.echo(f"{document.number}: {kind} for {document.member.name}, {amount}")
         runner.check_strict(plan)
         typer.echo(DRY_RUN)
-        output.print(dry_run=True, period=period, drafts=drafts, findings=runner.encode_findings())
+        output.print(dry_run=True, period=period, **results, findings=runner.encode_findings())
         return
     outcome = runner.apply(action, plan)
     runner.report(outcome.findings)

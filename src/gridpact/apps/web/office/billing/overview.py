@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from litestar import Response, get
@@ -51,10 +52,14 @@ def list_periods(request: WebRequest) -> Response[str]:
         for period in periods
     ]
     issued = [row for row in rows if row.period.documents]
+    settings = snapshot.office.settings
+    # The other program's last period is worth a comparison until the first one is billed here.
+    start = None if issued else settings.first_billed_day
     return render(
         request,
         "office/billing/overview.html",
         rows=rows,
+        trial_period=start and settings.period(start - timedelta(days=1)),
         latest=issued[0] if issued else None,
         totals=Totals(*map(sum, zip(*(row.totals for row in issued), strict=True)))
         if issued

@@ -13,6 +13,7 @@ from gridpact.apps.web.office.billing import (
     overview,
     questions,
     run,
+    trial,
     unrecorded,
 )
 from gridpact.apps.web.office.billing.run_watcher import watch_runs
@@ -34,6 +35,8 @@ def build_part(_: Community) -> Part:
             close.preview_period,
             close.download_draft,
             close.close_period,
+            trial.show_comparison,
+            trial.receive_comparison_table,
             documents.show_period,
             documents.download_archive,
             documents.download_print_file,
