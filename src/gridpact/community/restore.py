@@ -59,7 +59,7 @@ LOST_DECISIONS = (
         "Mandates that were ended, bank accounts that were changed, and notices to leave. Enter "
         "them again before the next direct debit or payout, or it will be wrong."
     ),
-    Message("SEPA files that were withdrawn. Withdraw them again before you book statements."),
+    Message("Bank files that were withdrawn. Withdraw them again before you book statements."),
     Message(
         "Members' change requests and applications. Later ones are missing, and those that were "
         "decided or withdrawn are open again."

@@ -417,7 +417,7 @@ def test_tariffs_fees_mandates_and_taxes_reach_documents_and_the_bank(office: Of
         "  owes 1.50 EUR, 2026-0002, due since 2026-12-17",
         "  gets 27.12 EUR, 2026-0003, payout on 2026-12-17, not booked so far",
     ]
-    with pytest.raises(InputError, match="in a SEPA file for 17"):
+    with pytest.raises(InputError, match="in a bank file for 17"):
         write_off(office, ["2026-0003"], unlock(office.folder / KEY), TODAY)
     cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
     assert list(open_lines(office, TODAY))[:3] == [

@@ -49,10 +49,10 @@ class Group(NamedTuple):
 
 
 _BANK = Group(
-    "Write SEPA files, and book the bank's statements.",
+    "Write bank files, and book the bank's statements.",
     {
         "Every month": {
-            "sepa": Command("office.bank:sepa", "Write SEPA files for direct debits and payouts."),
+            "sepa": Command("office.bank:sepa", "Write bank files for direct debits and payouts."),
             "import": Command(
                 "office.bank:import_", "Book bank statements, and match them to invoices."
             ),
@@ -79,7 +79,7 @@ _BANK = Group(
                 "office.bank:return_reason", "Enter why a direct debit was returned."
             ),
             "withdraw": Command(
-                "office.bank:withdraw", "Withdraw a whole SEPA file that was lost or rejected."
+                "office.bank:withdraw", "Withdraw a whole bank file that was lost or rejected."
             ),
             "not-executed": Command(
                 "office.bank:not_executed", "Reopen one payment that the bank left out of a file."

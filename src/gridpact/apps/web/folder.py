@@ -90,8 +90,13 @@ class MarketFolder:
 
     @property
     def uses_sepa(self) -> bool:
-        """Whether the community's country has direct debits and payment files."""
+        """Whether the community's country has direct debits and SEPA files."""
         return not self.community or self.community.read().office.settings.general_profile.sepa
+
+    @property
+    def writes_bank_files(self) -> bool:
+        """Whether payouts go into files for the bank, instead of being listed for a person."""
+        return not self.community or self.community.read().office.settings.writes_bank_files
 
     def read_ledger(self) -> AbstractContextManager[StoreView]:
         """Open a snapshot of the ledger. Keep it briefly, because a reader blocks checkpoints."""

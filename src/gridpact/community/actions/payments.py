@@ -288,7 +288,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
     name = "bank-files"
     hands_out_files = True
     waits_for_copy = True
-    title = Message("Create SEPA files")
+    title = Message("Create bank files")
     outdated = OUTDATED
 
     def plan(self, office: Office, today: date) -> Plan[SepaFiles]:
@@ -310,8 +310,8 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         is_held = is_copy_required(session.office.folder)
         written, left_out = prepare(session.office, session.now, is_held=is_held)
         summary = Message(
-            "{count} SEPA file was created. Download and upload it in your online banking.",
-            "{count} SEPA files were created. Download and upload them in your online banking.",
+            "{count} bank file was created. Download and upload it in your online banking.",
+            "{count} bank files were created. Download and upload them in your online banking.",
             count=len(written),
         )
         others = (problem for problem in left_out if problem not in preview.left_out)
@@ -365,7 +365,7 @@ class WithdrawBankFile(DirectAction[Withdrawal]):
     file: str
     name = "withdraw-file"
     needs_key = False
-    title = Message("Withdrawing a SEPA file")
+    title = Message("Withdrawing a bank file")
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[Withdrawal]:
         """Withdraw the file."""

@@ -78,7 +78,7 @@ class MarkNotExecuted(Action[SentPayment, list[tuple[str, str]]]):
         books.commit(session.key)
         summary = Message(
             "The payment of {day} is marked as not executed. What is still open goes into the "
-            "next SEPA file.",
+            "next bank file.",
             day=batch.day,
         )
         return ActionOutcome(list(find_outdated(office, [replace(batch, items=(item,))])), summary)

@@ -135,7 +135,7 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
             text = Message(
                 "Members may have the recovered documents already, so they are sent only on "
                 "request. Their manual rows are billed, so do not enter them again. "
-                "Book the bank's statements before you write SEPA files."
+                "Book the bank's statements before you write bank files."
             )
             findings.append(Finding("documents_recovered", Level.NOTE, text))
         return ActionOutcome(recovery.numbers, summary, findings)

@@ -32,7 +32,9 @@ from gridpact.community.banking.sepa_rules import (
     schedule,
 )
 from gridpact.community.banking.sepa_xml import (
+    SEPA,
     PaymentBlock,
+    Scheme,
     Transaction,
     describe_creditor,
     write_message,
@@ -95,14 +97,20 @@ def sepa_files(
 
 
 def write_files(
-    community: Party, blocks: Sequence[PaymentBlock], created: datetime, left_out: Iterable[Problem]
+    community: Party,
+    blocks: Sequence[PaymentBlock],
+    created: datetime,
+    left_out: Iterable[Problem],
+    scheme: Scheme = SEPA,
 ) -> SepaFiles:
     """Write the direct debits and the transfers among `blocks` as one message each."""
     creditor = describe_creditor(community)
     batches = (replace(block.batch, created=created.date()) for block in blocks)
+    debits = [block for block in blocks if block.batch.cents > 0]
+    transfers = [block for block in blocks if block.batch.cents < 0]
     return SepaFiles(
-        write_message(community, [block for block in blocks if block.batch.cents > 0], created),
-        write_message(community, [block for block in blocks if block.batch.cents < 0], created),
+        write_message(community, debits, created, scheme),
+        write_message(community, transfers, created, scheme),
         tuple(replace(batch, creditor=creditor) if batch.cents > 0 else batch for batch in batches),
         tuple(left_out),
     )

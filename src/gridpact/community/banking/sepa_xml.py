@@ -15,7 +15,7 @@ from gridpact.community.banking.items import Creditor
 from gridpact.community.banking.sepa_area import is_outside_eea
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from datetime import date, datetime
 
     from gridpact.community.banking.items import Batch, BatchItem, OpenItem
@@ -58,7 +58,20 @@ class PaymentBlock(NamedTuple):
     transactions: Sequence[Transaction]
 
 
-def write_message(community: Party, blocks: Sequence[PaymentBlock], created: datetime) -> bytes:
+class Scheme(NamedTuple):
+    """The parts of a message that differ between SEPA and a country's own payment system."""
+
+    currency: str
+    service_level: str
+    charge_bearer: str
+    describe_bank: Callable[..., dict[str, str]]
+    """Returns the elements for the bank of a party, like `_describe_bank`."""
+    describe_address: Callable[[Party], dict[str, str]]
+
+
+def write_message(
+    community: Party, blocks: Sequence[PaymentBlock], created: datetime, scheme: Scheme
+) -> bytes:
     """Return the XML of either direct debits or transfers; empty without any blocks."""
     if not blocks:
         return b""
@@ -70,27 +83,27 @@ def write_message(community: Party, blocks: Sequence[PaymentBlock], created: dat
         "GrpHdr/MsgId": blocks[0].batch.id,
         "GrpHdr/CreDtTm": created.replace(tzinfo=None).isoformat(timespec="seconds"),
         "GrpHdr/NbOfTxs": str(sum(len(block.transactions) for block in blocks)),
-        "GrpHdr/CtrlSum": _format_euros(sum(block.batch.cents for block in blocks)),
+        "GrpHdr/CtrlSum": _format_amount(sum(block.batch.cents for block in blocks)),
         "GrpHdr/InitgPty/Nm": to_latin(community.name),
     })  # fmt: skip
-    scheme = _describe_scheme("CdtrSchmeId", describe_creditor(community).identifier)
+    creditor = _describe_scheme("CdtrSchmeId", describe_creditor(community).identifier)
     for batch, transactions in blocks:
         element = _add(message, "PmtInf", {
             "PmtInfId": batch.id,
             "PmtMtd": "DD" if collects else "TRF",
             "NbOfTxs": str(len(transactions)),
-            "CtrlSum": _format_euros(batch.cents),
-            "PmtTpInf/SvcLvl/Cd": "SEPA",
+            "CtrlSum": _format_amount(batch.cents),
+            "PmtTpInf/SvcLvl/Cd": scheme.service_level,
             "PmtTpInf/LclInstrm/Cd": "CORE" if collects else "",
             "PmtTpInf/SeqTp": transactions[0].sequence,
             "ReqdColltnDt" if collects else "ReqdExctnDt/Dt": str(batch.day),
-            **_describe_party(role, community),
-            **_describe_bank(role, community, is_required=True),
-            "ChrgBr": "SLEV",
-            **(scheme if collects else {}),
+            **_describe_party(role, community, scheme),
+            **scheme.describe_bank(role, community, is_required=True),
+            "ChrgBr": scheme.charge_bearer,
+            **(creditor if collects else {}),
         })  # fmt: skip
         for transaction in transactions:
-            _add_transaction(element, transaction)
+            _add_transaction(element, transaction, scheme)
     xml: bytes = etree.tostring(root, encoding="UTF-8", xml_declaration=True, pretty_print=True)
     return xml
 
@@ -113,23 +126,23 @@ def format_bic(party: Party) -> str:
 
 def has_full_address(party: Party) -> bool:
     """Tell whether the files give a party's street, town and country."""
-    return bool(_describe_address(party).get("StrtNm"))
+    return bool(describe_address(party).get("StrtNm"))
 
 
-def _add_transaction(block: etree._Element, transaction: Transaction) -> None:
+def _add_transaction(block: etree._Element, transaction: Transaction, scheme: Scheme) -> None:
     item, sent = transaction.item, transaction.batch_item
     collects = sent.cents > 0
     role = "Dbtr" if collects else "Cdtr"
     numbers = " ".join(dict.fromkeys((item.reference, *item.documents)))
     element = _add(block, "DrctDbtTxInf" if collects else "CdtTrfTxInf", {
         "PmtId/EndToEndId": sent.end_to_end_id,
-        "InstdAmt" if collects else "Amt/InstdAmt": _format_euros(sent.cents),
+        "InstdAmt" if collects else "Amt/InstdAmt": _format_amount(sent.cents),
         **(_describe_mandate(sent, transaction.amendment) if collects else {}),
-        **_describe_bank(role, transaction.account_holder, is_required=collects),
-        **_describe_party(role, transaction.account_holder),
+        **scheme.describe_bank(role, transaction.account_holder, is_required=collects),
+        **_describe_party(role, transaction.account_holder, scheme),
         "RmtInf/Ustrd": to_latin(numbers, 140),
     })  # fmt: skip
-    element.find(".//{*}InstdAmt").set("Ccy", "EUR")
+    element.find(".//{*}InstdAmt").set("Ccy", scheme.currency)
 
 
 def _describe_mandate(sent: BatchItem, amendment: Amendment) -> dict[str, str]:
@@ -161,15 +174,16 @@ def _describe_bank(role: str, party: Party, *, is_required: bool) -> dict[str, s
     return {f"{role}Agt/FinInstnId/Othr/Id": "NOTPROVIDED"} if is_required else {}
 
 
-def _describe_party(role: str, party: Party) -> dict[str, str]:
+def _describe_party(role: str, party: Party, scheme: Scheme) -> dict[str, str]:
+    address = scheme.describe_address(party)
     return {
         f"{role}/Nm": to_latin(party.name),
-        **{f"{role}/PstlAdr/{tag}": text for tag, text in _describe_address(party).items()},
+        **{f"{role}/PstlAdr/{tag}": text for tag, text in address.items()},
         f"{role}Acct/Id/IBAN": iban.compact(party.iban),
     }
 
 
-def _describe_address(party: Party) -> dict[str, str]:
+def describe_address(party: Party) -> dict[str, str]:
     """Return a structured address, which needs town and country; banks reject address lines."""
     address = {
         "StrtNm": to_latin(party.street),
@@ -178,6 +192,9 @@ def _describe_address(party: Party) -> dict[str, str]:
         "Ctry": party.country,
     }
     return address if address["TwnNm"] and re.fullmatch("[A-Z]{2}", party.country) else {}
+
+
+SEPA = Scheme("EUR", "SEPA", "SLEV", _describe_bank, describe_address)
 
 
 def _add(parent: etree._Element, name: str, texts: Mapping[str, str]) -> etree._Element:
@@ -206,5 +223,5 @@ def to_latin(text: str, max_length: int = 70) -> str:
     return " ".join(re.sub(r"[^A-Za-z0-9/\-?:().,'+ ]", " ", plain).split())[:max_length].strip()
 
 
-def _format_euros(cents: int) -> str:
+def _format_amount(cents: int) -> str:
     return f"{abs(cents) // 100}.{abs(cents) % 100:02}"

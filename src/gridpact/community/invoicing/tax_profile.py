@@ -55,6 +55,8 @@ class TaxProfile(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     qr_bill: bool = False
     """Whether invoices and reminders have a Swiss QR-bill."""
     local: LocalRules = LocalRules()
+    swiss_payouts: bool = False
+    """Whether payouts go into files under the Swiss Payment Standards."""
 
     def get_status(self, name: str) -> VatStatus:
         """Return a VAT status.
@@ -192,6 +194,9 @@ def _check_currency(profile: TaxProfile) -> Iterator[tuple[str, Message]]:
         )
     if profile.qr_bill and currency != "CHF":
         yield "qr_bill", Message("a QR-bill is in CHF, not in {code}; remove it", code=currency)
+    if profile.swiss_payouts and currency != "CHF":
+        text = Message("Swiss payout files are in CHF, not in {code}; remove it", code=currency)
+        yield "swiss_payouts", text
 
 
 def _check_statuses(profile: TaxProfile) -> Iterator[tuple[str, Message]]:

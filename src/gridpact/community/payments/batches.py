@@ -123,7 +123,7 @@ def prepare(
     for name in dict.fromkeys(batch.file for batch in finished):
         batches = [batch for batch in finished if batch.file == name]
         noun = "direct debit" if batches[0].cents > 0 else "payout"
-        summaries[folder / name] = _summarize(batches, noun)
+        summaries[folder / name] = _summarize(office, batches, noun)
     text = Message(
         "The document counts on a payment whose file was never written. "
         "Cancel it, and close its period again."
@@ -169,7 +169,7 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
         raise InputError([Problem(file, part) for part in ((text, remedy) if has_rest else [text])])
     with write_database(office.folder) as db:
         set_batch_state(db, withdrawn, "withdrawn")
-    return _summarize(withdrawn, "payment"), list(find_outdated(office, withdrawn))
+    return _summarize(office, withdrawn, "payment"), list(find_outdated(office, withdrawn))
 
 
 def list_restored_files(office: Office) -> set[str]:
@@ -255,7 +255,7 @@ def _find_unnamed(file: str, batches: Sequence[Batch]) -> list[Batch]:
     return []
 
 
-def _summarize(batches: Sequence[Batch], noun: str) -> str:
+def _summarize(office: Office, batches: Sequence[Batch], noun: str) -> str:
     count = sum(len(batch.items) for batch in batches)
     cents = sum(batch.cents for batch in batches)
-    return f"{counted(count, noun)}, {abs(cents) / 100:,.2f} EUR together"
+    return f"{counted(count, noun)}, {abs(cents) / 100:,.2f} {office.settings.currency} together"

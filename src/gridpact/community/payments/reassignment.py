@@ -187,7 +187,7 @@ def _ask_which(books: Reconciliation, reference: str, entries: Sequence[Entry]) 
 
 def _require_single_payment(entry: Entry) -> Entry:
     if entry.payment.batch and len(entry.payment.parts) > 1:
-        text = Message("This entry is booked as a whole SEPA batch. Undo that booking first.")
+        text = Message("This entry is booked as a whole batch. Undo that booking first.")
         raise _reject(entry.label, text)
     return entry
 

@@ -44,7 +44,7 @@ def find_unbooked(office: Office, reference: str, file: str, today: date) -> Sen
     if not payments:
         text = Message(
             "No payment for this document is with the bank. It is booked, marked as not executed, "
-            "or in no SEPA file."
+            "or in no bank file."
         )
         raise build_stop("not_at_bank", [Problem(reference, text)])
     past = [payment for payment in payments if payment.batch.day < today]

@@ -43,6 +43,6 @@ def _set_due_date(document: Document, settings: Settings) -> Document:
     due, is_payout = document.due, (document.kind == "invoice") == (document.due_cents < 0)
     if is_payout and settings.payout_after_collection:
         due += PAYOUT_DELAY
-    if document.uses_sepa and (is_payout or document.mandate):
+    if (document.uses_sepa or document.payout_file) and (is_payout or document.mandate):
         due = choose_execution_day(due, document.issued, is_debit=not is_payout)
     return replace(document, due=due)

@@ -34,6 +34,7 @@ BANK_CODES = (
     "statement_held",
     "restored",
     "change_request_pending",
+    "payout_maybe_made",
 )
 """The findings that hold up the SEPA files, and that approving the documents does not confirm."""
 NEGATIVE_BALANCE = "negative_balance"

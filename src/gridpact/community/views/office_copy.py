@@ -147,9 +147,9 @@ def check_copied(folder: Path, paths: Iterable[Path] | None = None) -> list[Find
         return []
     remedy = Message("`{command}` shows the reason.", command=command_line("copy", folder))
     text = Message(
-        "The copy lacks {count} invoice, reminder or SEPA file. It would be lost with this "
+        "The copy lacks {count} invoice, reminder or bank file. It would be lost with this "
         "computer, so it is held back. {remedy}",
-        "The copy lacks {count} invoices, reminders or SEPA files. They would be lost with this "
+        "The copy lacks {count} invoices, reminders or bank files. They would be lost with this "
         "computer, so they are held back. {remedy}",
         count=count,
         remedy=remedy.in_browser(Message("The office sees the reason under Settings, Backups.")),

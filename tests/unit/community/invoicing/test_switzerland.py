@@ -146,7 +146,7 @@ def test_an_allocation_that_stays_provisional_is_billed_as_the_error_advises(tmp
         (path := tmp_path / "message.xml").write_bytes(data)
         Community(office.folder).apply(ImportReadings([path]))
     office = Office.open(office.folder)
-    with pytest.raises(InputError, match=r"(?s)wait_for_final_values = false.*Swiss"):
+    with pytest.raises(InputError, match=r"(?s)wait_for_final_values = false.*never send"):
         preview_closed_bills(office, "2026-11", TODAY)
     ada, sun = preview_closed_bills(
         edit_settings(office, wait_for_final_values="false"), "2026-11", TODAY

@@ -25,7 +25,7 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
-from gridpact.community.invoicing.tax_profile import PROFILES, read_profile
+from gridpact.community.invoicing.tax_profile import PROFILES, get_local_rules, read_profile
 from gridpact.community.invoicing.tax_rules import Requirement
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
@@ -62,6 +62,16 @@ def test_a_swiss_community_closes_a_month_in_francs_without_sepa(swiss):
     assert "= 31.13 CHF" in verified.output
     assert verified.exit_code == 0
     assert prepare(swiss, datetime(2026, 12, 4, tzinfo=UTC))[0] == {}
+
+
+def test_an_own_profile_takes_only_the_local_rules_that_it_omits_from_its_country(tmp_path):
+    path, text = tmp_path / "own.toml", SWITZERLAND.read_text("utf-8")
+    path.write_text(f"{text}\n[local]\npoint_length = 33\n", "utf-8")
+    profile = read_profile(path)
+    assert profile.local == msgspec.structs.replace(get_local_rules("CH"), point_length=33)
+    assert (profile.local.time_zone, profile.swiss_payouts) == ("Europe/Zurich", False)
+    path.write_text(text.replace('country = "CH"', 'country = "LI"'), "utf-8")
+    assert not any(msgspec.structs.astuple(read_profile(path).local))
 
 
 def test_a_preview_has_the_currency_of_the_profile(tmp_path):
@@ -125,6 +135,8 @@ def test_settings_must_agree_with_the_profile(swiss, values, error):
         ('"CHF"', '"KWD"', "minor unit is not a hundredth"),
         ('"CHF"', '"SFR"', "not an ISO 4217 code"),
         ("sepa = false", "sepa = true", "SEPA pays only in EUR"),
+        ('currency = "CHF"', 'currency = "EUR"\nswiss_payouts = true', "swiss_payouts"),
+        ("[required]", '[local]\ntime_zone = "Bern"\n[required]', "local.time_zone"),
         ('"CHF"', '"GBP"\nqr_bill = true', "a QR-bill is in CHF"),
         ("8.1", "9.975", "at most one decimal"),
         ('"E"', '"S"', "category S needs percent"),

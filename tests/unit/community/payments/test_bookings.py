@@ -406,7 +406,7 @@ def test_cash_follows_the_open_amount_but_never_a_sepa_file(treasurer):
     key = unlock(treasurer.folder / KEY)
     record_cash_payment(treasurer.office, "2026-0003", 60, TODAY, "", key)
     treasurer.collect()
-    with pytest.raises(InputError, match="in a SEPA file"):
+    with pytest.raises(InputError, match="in a bank file"):
         record_cash_payment(treasurer.office, "2026-0001", 96, TODAY, "", key)
     treasurer.check([96, 96, -100], cash=-60, bank=0)
     assert [due.cents for due in dues(treasurer.office) if due.sent] == [96, 96, -100]

@@ -70,7 +70,9 @@ def sepa(
     as_json: Json = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Write SEPA files for the direct debits and payouts that are due, to send to the bank.
+    """Write the files with the direct debits and payouts that are due, to send to the bank.
+
+    They are SEPA files in euros, or payout files in francs for a Swiss community.
 
     Example: `gridpact community bank sepa sonnfeld`
     """
@@ -239,7 +241,7 @@ def refund(
     as_json: Json = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Release an overpayment or a held payout, so that the next SEPA file pays it.
+    """Release an overpayment or a held payout, so that the next bank file pays it.
 
     Example: `gridpact community bank refund sonnfeld 2026-0004`
     """
@@ -294,12 +296,12 @@ def return_reason(
 def withdraw(
     command: typer.Context,
     folder: Folder,
-    file: Annotated[Path, typer.Argument(help="The SEPA file, or its name.")],
+    file: Annotated[Path, typer.Argument(help="The bank file, or its name.")],
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Withdraw a SEPA file that was lost or rejected, so that its payments are open again.
+    """Withdraw a bank file that was lost or rejected, so that its payments are open again.
 
     Example: `gridpact community bank withdraw sonnfeld FILE`
     """
@@ -313,14 +315,14 @@ def not_executed(
     payment: Annotated[
         str,
         typer.Argument(
-            metavar="INVOICE[=FILE]", help="The invoice, and the SEPA file if several contain it."
+            metavar="INVOICE[=FILE]", help="The invoice, and the bank file if several contain it."
         ),
     ],
     strict: Strict = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Open the amount of a debit or payout again that the bank left out of a SEPA file.
+    """Open the amount of a debit or payout again that the bank left out of a file.
 
     Example: `gridpact community bank not-executed sonnfeld 2026-0004`
     """

@@ -36,7 +36,7 @@ def copy(
     release: Annotated[
         bool,
         typer.Option(
-            "--release", help="Let invoices, SEPA files and exports go that the copy lacks."
+            "--release", help="Let invoices, bank files and exports go that the copy lacks."
         ),
     ] = False,
     repair: Annotated[

@@ -49,7 +49,7 @@ def pay(
     ] = None,
     missing: Annotated[
         Path | None,
-        typer.Option("--not-at-bank", help="Withdraw a SEPA file that was lost or rejected."),
+        typer.Option("--not-at-bank", help="Withdraw a bank file that was lost or rejected."),
     ] = None,
     unexecuted: Annotated[
         str | None,

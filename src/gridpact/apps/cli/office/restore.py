@@ -44,7 +44,7 @@ def restore(
         bool,
         typer.Option(
             "--nothing-later",
-            help="State that no document or SEPA file has left the office after these records, "
+            help="State that no document or bank file has left the office after these records, "
             "and that the office has changed nothing after the newest generation.",
         ),
     ] = False,

@@ -159,7 +159,7 @@ class Restoration:
     def _describe_rest(self, *, is_complete: bool) -> list[Finding]:
         if not is_complete:
             text = Message(
-                "The folder issues no documents or SEPA files until you have followed "
+                "The folder issues no documents or bank files until you have followed "
                 "`gridpact manual old-backups` and run `{command}`.",
                 command=command_line("confirm-restore", self.folder),
             )

@@ -53,7 +53,7 @@ _INCOMPLETE = (
 )
 _OLDER = (
     "These records are an earlier generation, and lack the office's later changes. Repeat those, "
-    "and ask the bank which SEPA files it has before you write another."
+    "and ask the bank which bank files it has before you write another."
 )
 
 

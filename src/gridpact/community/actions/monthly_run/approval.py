@@ -25,6 +25,7 @@ from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.held_files import locate_file
+from gridpact.community.payments.manual_payouts import check_manual_payouts
 from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.periods.run_log import Run, read_runs, save_run
 from gridpact.community.restore import is_restored, require_confirmed_restore
@@ -91,6 +92,7 @@ class ApproveRun(Action[Proposal, Report]):
             *(item for item in bank if not (is_checked and item.code == "restored")),
             *check_unmatched_entries(office),
             *_describe_earlier(office, earlier),
+            *check_manual_payouts(office, earlier),
         ]
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
         return Plan(Proposal(closing, earlier), findings, digest)
@@ -145,7 +147,7 @@ class FetchBankFile(Action[Path, Path]):
     period: str
     batch: str
     name = "fetch-file"
-    title = Message("Downloading a SEPA file")
+    title = Message("Downloading a bank file")
     outdated = Message(
         "The records have changed since this page was shown. Open it again, and check whether "
         "the file is still right."
@@ -223,7 +225,7 @@ def _describe_earlier(office: Office, items: list[BatchItem]) -> list[Finding]:
     sums = (sum(max(0, sign * item.cents) for item in items) for sign in (1, -1))
     debits, payouts = (Money(cents * NANO_PER_CENT, office.settings.currency) for cents in sums)
     text = Message(
-        "The SEPA files will also have amounts of earlier periods: {debits} to collect and "
+        "The bank files will also have amounts of earlier periods: {debits} to collect and "
         "{payouts} to pay out.",
         debits=debits,
         payouts=payouts,

@@ -143,7 +143,7 @@ def describe_due_files(snapshot: Snapshot, run: Run, today: date) -> Iterator[No
     if run.pending or run.is_withdrawn or run.issue_date >= today or snapshot.office.is_rehearsal:
         return
     if batches := read_finances(snapshot, today).next_files.batches:
-        text = Message("Create the SEPA files, and upload them in your online banking.")
+        text = Message("Create the bank files, and upload them in your online banking.")
         subject = Message("Payments are ready for the bank")
         yield Notice([f"due {batches[0].id}"], run.period, subject, text)
 
@@ -192,11 +192,11 @@ def _summarize(snapshot: Snapshot, run: Run, today: date) -> Iterator[Message]:
         )
     waiting = read_finances(snapshot, today).next_files
     if check_files(office):
-        yield Message("Read the warnings on the page before you upload a SEPA file.")
+        yield Message("Read the warnings on the page before you upload a bank file.")
     elif any(batch.file >= day for batch in batches_of(office)):  # A name begins with its date.
-        yield Message("Download the SEPA files, and upload them in your online banking.")
+        yield Message("Download the bank files, and upload them in your online banking.")
     if waiting.batches or waiting.left_out:
-        yield Message("Some payments are in no SEPA file yet; the page says why.")
+        yield Message("Some payments are in no bank file yet; the page says why.")
     if not run.is_backed_up:
         yield Message("No backup was made.")
 

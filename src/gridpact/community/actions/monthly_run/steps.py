@@ -159,17 +159,17 @@ def _write_files(session: Session, run: Run) -> _Result:
         return False, [Finding("rehearsal", Level.NOTE, text)]
     plan = make_plan(action, session)
     findings = [item for item in plan.findings if hash_finding(item) not in run.confirmed]
-    if not office.settings.general_profile.sepa:  # The findings list the payments to make by hand.
+    if not office.settings.writes_bank_files:  # The findings list the payments to make by hand.
         return not plan.preview.left_out, findings
     if plan.preview.batches:
         findings += check_bank_records(office, session.today)
         approved = _list_approved_references(office, run)
         items = (item for batch in plan.preview.batches for item in batch.items)
         if any(item.reference not in approved for item in items):
-            text = Message("The SEPA files would have payments that were not approved.")
+            text = Message("The bank files would have payments that were not approved.")
             findings.append(Finding("payments_not_approved", Level.CONFIRM, text))
         if any(finding.level is Level.CONFIRM for finding in findings):
-            text = Message("No SEPA file was written. Check the findings, then create the files.")
+            text = Message("No bank file was written. Check the findings, then create the files.")
             return False, [*findings, Finding("files_wait", Level.WARNING, text)]
     # Without new batches, this still completes the record of a file that a crash interrupted.
     outcome = apply_plan(action, plan, session, _identify(run, "files"))

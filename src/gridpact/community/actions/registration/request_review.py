@@ -119,7 +119,7 @@ def _check_payments(office: Office, request: ChangeRequest, person: Person) -> I
     ]
     if days:
         text = Message(
-            "A SEPA file already has a payment for {day} with the old details. If the bank does "
+            "A bank file already has a payment for {day} with the old details. If the bank does "
             "not have that file yet, approve, withdraw the file under Payments, and create it "
             "again.",
             day=max(days),

@@ -232,7 +232,7 @@ def test_cash_and_write_offs_settle_an_invoice_without_the_bank(office, june):
 def test_sepa_files_are_created_once_and_can_be_withdrawn(office, june):
     preview, cash = office.get(f"{PATH}/files"), open_item(office, june, "2026-0001")
     assert "To collect €0.96 1 direct debit To pay out €1.60 1 payout" in words_of(preview)
-    assert "2 SEPA files were created" in press(office, preview, "Create SEPA files").text
+    assert "2 bank files were created" in press(office, preview, "Create SEPA files").text
     assert OUTDATED in words_of(press(office, preview, "Create SEPA files", request_id="new"))
     assert len(list(june.glob("payments/*"))) == 2
     rejected = press(office, cash, "Record cash payment", amount="0.96", day=TODAY)

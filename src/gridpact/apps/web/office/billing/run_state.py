@@ -141,7 +141,7 @@ def describe_steps(
             *(
                 item
                 for item in check_bank_records(office, finances.today)
-                if batches or (item.code == "restored" and office.settings.general_profile.sepa)
+                if batches or (item.code == "restored" and office.settings.writes_bank_files)
             ),
         ],
         unpaid=unpaid,

@@ -19,7 +19,7 @@ _CHIPS: dict[State, tuple[Message, str]] = {
     "advanced": (Message("Deducted from next payouts"), "wait"),
     "open": (Message("Not due yet"), ""),
     "carried": (Message("Carried forward"), ""),
-    "at_bank": (Message("In a SEPA file"), "ok"),
+    "at_bank": (Message("In a bank file"), "ok"),
 }
 
 
@@ -42,7 +42,7 @@ def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
     if amount.state in ("at_bank", "needs_statement"):
         return Message("Import bank statement"), f"{PATH}/statements"
     if amount.is_planned:
-        return Message("Create SEPA file"), f"{PATH}/files"
+        return Message("Create bank file"), f"{PATH}/files"
     if amount.state in ("held", "carried"):
         return Message("Review"), locate_amount(amount)
     if amount.is_remainder:

@@ -26,6 +26,7 @@ from gridpact.community.actions.payments import (
     compute_item_digest,
 )
 from gridpact.community.payments.balances import describe_late_payment
+from gridpact.community.payments.write_offs import describe_unpaid_share
 from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -34,7 +35,7 @@ _FILTERS: dict[str, tuple[Message, Callable[[OpenAmount], bool]]] = {
     "overdue": (Message("Overdue"), lambda amount: amount.state == "overdue"),
     "owed": (Message("Members owe"), lambda amount: amount.due.item.open_cents > 0),
     "payouts": (Message("Members receive"), lambda amount: amount.due.item.open_cents < 0),
-    "bank": (Message("In a SEPA file"), lambda amount: amount.state == "at_bank"),
+    "bank": (Message("In a bank file"), lambda amount: amount.state == "at_bank"),
 }
 
 
@@ -141,7 +142,9 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
     point = get_context(request).translator.decimal_symbol
     is_free = amounts and not any(amount.due.sent or amount.due.waits_for for amount in amounts)
     office, write_off_plan = finances.books.office, None
-    if is_free and office.has_partners:  # Only then can the ledger give a reason for a warning.
+    unpaid_share = describe_unpaid_share(office, item)
+    # Only with partners can the ledger give a reason for a warning.
+    if is_free and office.has_partners and not unpaid_share:
         write_off_plan = WriteOff([reference]).plan(office, finances.today)
     return render(
         request,
@@ -156,6 +159,7 @@ def _render_item(request: WebRequest, reference: str, form: Form | None = None) 
         payments=payments,
         late_payment=describe_late_payment(office, reference),
         write_off_plan=write_off_plan,
+        unpaid_share=unpaid_share,
         set_off_cents=item.paid_cents - sum(cents for _, cents in payments),
         preview=compute_item_digest(item),
         form=form or Form({"amount": f"{whole}{point}{rest:02}", "day": str(finances.today)}),

@@ -39,6 +39,7 @@ from gridpact.community.views.office_copy import require_copied
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from datetime import date
 
     from gridpact.community.banking import Batch
@@ -91,7 +92,8 @@ class BankFile(NamedTuple):
 def show_files(request: WebRequest) -> Response[str]:
     """Show the payments of the next files, and the earlier files."""
     finances = get_finances(request)
-    if not finances.office.settings.general_profile.sepa:
+    settings = finances.office.settings
+    if not settings.writes_bank_files:
         left_out = finances.next_files.left_out
         return render(request, "office/payments/by_hand.html", finances=finances, payouts=left_out)
     batches, records = finances.next_files.batches, finances.records
@@ -101,14 +103,15 @@ def show_files(request: WebRequest) -> Response[str]:
         for item in batch.items
         for subject in (finances.subjects[item.reference],)
     ]
+    filters: dict[str, tuple[Message, Callable[[Any], bool]]] = {
+        "debits": (Message("Direct debits"), lambda row: row[3].cents > 0),
+        "payouts": (Message("Payouts"), lambda row: row[3].cents < 0),
+    }
     listing = build_listing(
         request,
         payments,
         lambda row: (row[0].name, str(row[1].number), row[3].iban),
-        {
-            "debits": (Message("Direct debits"), lambda row: row[3].cents > 0),
-            "payouts": (Message("Payouts"), lambda row: row[3].cents < 0),
-        },
+        filters if settings.general_profile.sepa else {},
     )
     left_out = finances.next_files.left_out
     # A run keeps the record of downloads. A cash auditor or a locked server cannot write it.
@@ -172,7 +175,7 @@ def withdraw_file(request: WebRequest, name: FromPath[str]) -> Response[Any]:
         return render(
             request,
             "office/payments/outdated.html",
-            title=Message("Withdraw a SEPA file"),
+            title=Message("Withdraw a bank file"),
             message=outcome.summary,
             documents=outcome.result.outdated,
             back=back,

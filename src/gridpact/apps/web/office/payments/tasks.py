@@ -53,8 +53,8 @@ def _list_doubtful_files(finances: Finances, files: Mapping[str, list[Finding]])
     names = {due.file for due in dues if due.sent and due.sent >= finances.today} & files.keys()
     if names:
         title = Message(
-            "{count} SEPA file needs a check before it is uploaded",
-            "{count} SEPA files need a check before they are uploaded",
+            "{count} bank file needs a check before it is uploaded",
+            "{count} bank files need a check before they are uploaded",
             count=len(names),
         )
         detail = files[min(names)][0].message
@@ -74,8 +74,8 @@ def _list_downloads(
     }
     if days:
         title = Message(
-            "{count} SEPA file is not downloaded yet",
-            "{count} SEPA files are not downloaded yet",
+            "{count} bank file is not downloaded yet",
+            "{count} bank files are not downloaded yet",
             count=len({file for file, _ in days}),
         )
         detail = Message("Due at the bank on {day}", day=min(day for _, day in days))
@@ -179,6 +179,7 @@ def _list_bank_tasks(finances: Finances, run_path: str) -> Iterator[Task]:
             "bank",
         )
     if batches := finances.next_files.batches:
+        has_sepa = finances.office.settings.general_profile.sepa
         yield Task(
             Message("Payments are ready for the bank"),
             Message(
@@ -186,7 +187,7 @@ def _list_bank_tasks(finances: Finances, run_path: str) -> Iterator[Task]:
                 debits=finances.as_money(sum(max(0, batch.cents) for batch in batches)),
                 payouts=finances.as_money(sum(max(0, -batch.cents) for batch in batches)),
             ),
-            Message("Create SEPA files"),
+            Message("Create SEPA files") if has_sepa else Message("Create payout file"),
             run_path or f"{PATH}/files",
             "bank",
             "ok",
@@ -208,8 +209,8 @@ def _list_unbooked(finances: Finances, run_path: str) -> Iterator[Task]:
     if missed:
         yield Task(
             Message(
-                "{count} SEPA payment is missing from the statements",
-                "{count} SEPA payments are missing from the statements",
+                "{count} ordered payment is missing from the statements",
+                "{count} ordered payments are missing from the statements",
                 count=len(missed),
             ),
             Message("Ask the bank. A payment that it did not execute must be marked."),
@@ -221,8 +222,8 @@ def _list_unbooked(finances: Finances, run_path: str) -> Iterator[Task]:
     if days:
         yield Task(
             Message(
-                "{count} SEPA payment is on no statement yet",
-                "{count} SEPA payments are on no statement yet",
+                "{count} ordered payment is on no statement yet",
+                "{count} ordered payments are on no statement yet",
                 count=len(days),
             ),
             Message("Due at the bank on {day}", day=min(days)),
