@@ -22,7 +22,7 @@ class Member:
     number: int
     name: str
     has_mandate: bool
-    is_own: bool = False
+    is_own: bool = field(default=False, kw_only=True)
     """Whether this is the community itself, which gets no documents."""
 
     @property
