@@ -56,6 +56,7 @@ from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles, ReplaceCopy
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
+from gridpact.community.actions.shares import SetShares
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Action
 from gridpact.community.agents import read_instructions
@@ -344,6 +345,14 @@ def collect_payments(user):
         action,
         ["opening", balances, "--date", DAY, "--json"],
         lambda pages: pages.post(opening, text=text, day=str(DAY), preview=digest),
+    )
+    action = SetShares(text, DAY, "earlier")
+    fields = {"text": text, "day": str(DAY), "kind": "earlier"}
+    fields["preview"] = action.plan(Office.open(folder), DAY).digest
+    user.do(
+        action,
+        ["opening", balances, "--date", DAY, "--shares", "earlier", "--json"],
+        lambda pages: pages.post("/office/reports/shares", **fields),
     )
     balances.write_text("Cash;20")
     user.do(

@@ -35,6 +35,7 @@ READABLE = frozenset(
         COMPARISON,
         "/office/reports/sales",
         "/office/reports/sales/{seller}/{name}",
+        "/office/reports/shares",
         "/office/reports/{year}/{name}",
         "/office/reports/{year}/accounts/{name}",
         "/office/reports/{year}/producers/{name}",

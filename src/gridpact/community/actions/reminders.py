@@ -24,11 +24,10 @@ from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.periods.issue_log import require_payable
-from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import Records, read_records
 from gridpact.community.views.checks import check_statements
 from gridpact.community.views.office_copy import REMINDERS, is_copy_required, require_copied
-from gridpact.community.views.reminders import DAYS, DAYS_MAX, Reason, plan_reminders
+from gridpact.community.views.reminders import DAYS, DAYS_MAX, Reason, list_overdue, plan_reminders
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -126,7 +125,7 @@ class Remind(Action[Reminders, list[Reminder]]):
             for item in letter.items
         }
         skipped: list[tuple[InvoiceRow, SkipReason]] = list(due.skipped)
-        rows = list_invoices(office, records, today) if numbers else []
+        rows = [row for row, _ in list_overdue(office, records, today)] if numbers else []
         skipped += [
             (row, "may_have_paid" if row.member in likely else "missing_statement")
             for row in rows

@@ -200,8 +200,8 @@ class OpenItem:
     is_sales_account: bool = False
     """Whether the item is the money that an organiser has collected for a seller. It then has no
     documents, so `documents` holds its reference, and `due` is the day of its latest change."""
-    balance_type: Literal["", "opening_balance", "payment_on_account"] = ""
-    """Set for these two amounts without a document. `documents` then holds a name for them."""
+    balance_type: Literal["", "opening_balance", "payment_on_account", "share", "repayment"] = ""
+    """Set for these amounts without a document. `documents` then holds a name for them."""
 
     @property
     def open_cents(self) -> int:

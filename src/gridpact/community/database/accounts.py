@@ -31,6 +31,9 @@ class EntryType(StrEnum):
     CASH = "cash"
     WRITE_OFF = "write_off"
     OPENING_BALANCE = "opening_balance"
+    SHARE = "share"
+    SHARE_PAID_EARLIER = "share_paid_earlier"
+    SHARE_REPAYMENT = "share_repayment"
     SALE = "sale"
     """A seller's share of the money that the organiser has collected."""
 

@@ -48,6 +48,8 @@ class Account(StrEnum):
     """Transfers, loans and VAT payments, which are neither income nor costs."""
     SELLERS = "sellers"
     """Invoiced in sellers' names and not collected yet; neither income nor costs."""
+    SHARES = "shares"
+    """Equity: the cooperative shares that members have subscribed, less their repayments."""
     RETAINED_RESULT = "retained_result"
     """The result of earlier years. It is computed for the trial balance and never posted."""
 

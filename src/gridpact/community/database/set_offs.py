@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import math
 from collections import Counter
-from datetime import date
+from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.set_offs import Position, SetOff, Terms, choose_set_offs
@@ -13,6 +13,7 @@ from gridpact.community.database.invoices import select_awaited, select_latest_d
 from gridpact.community.database.journal import select_latest_postings
 from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.database.sales import make_sales_reference
+from gridpact.community.database.shares import make_share_reference
 from gridpact.community.invoicing.references import parse_issuer
 
 if TYPE_CHECKING:
@@ -94,6 +95,8 @@ def select_positions(db: Connection, members: Collection[str], view: AccountView
             fallback = math.inf, document.issued if document else date.min
             rank, day = postings.get(cents > 0) or postings.get(cents < 0) or fallback
         terms = Terms("invoice" if reference == make_opening_reference(member) else "", day, day)
+        if reference == make_share_reference(member):  # A credit note of the same day deducts it.
+            terms = Terms("invoice", day, day - timedelta(days=1))
         if document:
             terms = Terms(document.kind, document.issued, document.due)
         parties = member, parse_issuer(document.number) if document else ""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from fractions import Fraction
 from typing import TYPE_CHECKING, Literal
 
+from gridpact.community.invoicing.references import is_share_reference
 from gridpact.core.text.translation import Energy, Message, Translator
 
 if TYPE_CHECKING:
@@ -95,7 +96,9 @@ def name_chart(document: Document, shared: Energy, other: Energy) -> tuple[Messa
         return (
             Message("Your consumption"),
             Message("from the community {energy}", energy=shared),
-            Message("from your own supplier {energy}", energy=other),
+            Message("from the grid {energy}", energy=other)
+            if document.has_grid_energy
+            else Message("from your own supplier {energy}", energy=other),
         )
     return (
         Message("Your feed-in"),
@@ -163,11 +166,14 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
             (translator.gettext("Set off against unpaid {number}", number=item.number), -item.cents)
             for item in document.write_off_reductions or ()
         )
-    if document.account_cents:
+    brought = document.brought_forward or ()
+    if share_cents := sum(item.cents for item in brought if is_share_reference(item.reference)):
+        set_off.append((translator.gettext("Cooperative share, without VAT"), -share_cents))
+    if account_cents := (document.account_cents or 0) + share_cents:
         label = Message("Set off against other amounts")
-        if document.account_cents * (document.total_cents + document.withheld_cents) < 0:
+        if account_cents * (document.total_cents + document.withheld_cents) < 0:
             label = Message("Brought forward")
-        set_off.append((translator.render(label), document.account_cents))
+        set_off.append((translator.render(label), account_cents))
     return set_off + [
         (translator.render(by_member if is_invoice == (cents > 0) else to_member), cents)
         for cents, by_member, to_member in amounts
@@ -186,7 +192,14 @@ def summarize(document: Document, translator: Translator) -> list[str]:
     elsewhere_cents, compared_cents = document.elsewhere_cents, document.compared_cents
     extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - compared_cents
     amount = translator.format_cents(abs(extra_cents))
-    sentences = list(summary(document, extra_cents, amount))
+    # Beside grid energy, the usual sentence on "this energy" would seem to cover all of it.
+    sentences = list(summary(document, 0 if document.has_grid_energy else extra_cents, amount))
+    if document.has_grid_energy and extra_cents and not document.cancels:
+        sentences.append(
+            Message("Sharing energy has gained you *{amount}*.", amount=amount)
+            if extra_cents * document.sign > 0
+            else Message("Sharing energy has cost you *{amount}*.", amount=amount)
+        )
     fee_cents = document.total_cents - compared_cents
     if extra_cents and fee_cents and not document.cancels:
         fees = translator.format_cents(fee_cents)

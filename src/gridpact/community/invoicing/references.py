@@ -48,6 +48,11 @@ def make_reference(number: str) -> str:
     return f"RF{mod_97_10.calc_check_digits(f'{body}RF')}{body}"
 
 
+def is_share_reference(reference: str) -> bool:
+    """Return whether a payment reference is that of a member's cooperative shares."""
+    return reference[4:].startswith("SHARE")
+
+
 def make_qr_reference(reference: str) -> str:
     """Return the QR reference that stands for a document's creditor reference, or "" for others.
 

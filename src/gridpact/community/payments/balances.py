@@ -242,11 +242,19 @@ def dues(office: Office) -> list[Due]:
         read_owners(office),
         _find_last_day(office),
     )
+    has_shares = any(due.item.balance_type == "share" for due in amounts)
+    uninvoiced = _list_uninvoiced(office, last_day) if has_shares else set()
+
+    def is_due(due: Due, carried_from: date) -> bool:
+        member = owners[due.item.reference]
+        if due.item.balance_type == "share" and member in uninvoiced:
+            return True
+        return member in former or last_day - carried_from > CARRY_MAX
+
     return [
         # No document has announced a direct debit of this amount.
         due._replace(item=replace(due.item, mandate=None), carried_from=None, was_carried=True)
-        if due.carried_from
-        and (owners[due.item.reference] in former or last_day - due.carried_from > CARRY_MAX)
+        if due.carried_from and is_due(due, due.carried_from)
         else due
         for due in amounts
     ]
@@ -259,6 +267,22 @@ def list_billed_leavers(office: Office) -> set[str]:
         person.id
         for person in read_people(office.folder)
         if all(holding.last_day <= last_day for holding in person.member.points)
+    }
+
+
+def _list_uninvoiced(office: Office, last_day: date) -> set[str]:
+    """Return the members who took part in the last period without an invoice of the community.
+
+    These are producers, and the parties of contracts if the organiser charges no fee.
+    """
+    return {
+        person.id
+        for person in read_people(office.folder)
+        if any(holding.first_day <= last_day for holding in person.member.points)
+    } - {
+        member
+        for _, member, item in issued_documents(office)
+        if (item.last_day, item.kind) == (last_day, "invoice") and not item.organiser
     }
 
 
@@ -352,7 +376,7 @@ def _name_document(numbers: Sequence[str]) -> str:
 def require_at_rest(due: Due, name: str) -> None:
     """Raise InputError if an amount is in a SEPA file, or its document awaits a replacement."""
     if due.sent:
-        message = Message("The amount is in a SEPA file for {day}.", day=due.sent)
+        message = Message("The amount is in a bank file for {day}.", day=due.sent)
         raise InputError([Problem(name, message)])
     if due.waits_for:
         message = Message(

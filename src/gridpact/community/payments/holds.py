@@ -253,7 +253,8 @@ def _list_arrears(
         sent = attempts.get(reference, ())
         # If the first debit is still to come, the delay is not the member's.
         coming_cents = max(0, sum_underway(sent)) + max(0, debited.get(reference, 0))
-        if item.is_sales_account:
+        # A share is no debt for energy, and may have been subscribed after the credit note.
+        if item.is_sales_account or item.balance_type == "share":
             continue
         if reference in bad_debts:
             text = bad_debts[reference]

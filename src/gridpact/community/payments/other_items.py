@@ -1,7 +1,8 @@
-"""Open items without a document: opening balances, payments on account and sales accounts."""
+"""Open items without a document: opening balances, payments on account, shares and sales."""
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import OpenItem
@@ -16,28 +17,34 @@ from gridpact.community.database.opening_balances import (
     select_opening_balances,
 )
 from gridpact.community.database.sales import make_sales_reference, select_credited
+from gridpact.community.database.shares import make_share_reference, name_share, select_shares
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.membership.directory import read_people
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from datetime import date
 
+    from gridpact.community.database.shares import Shares
     from gridpact.community.invoicing.types import Document
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
+SHARE_TERM = timedelta(days=14)
+"""The time for the transfer of a share that no invoice collects."""
+read_shares = cache_query(select_shares)
 read_opening_balances = cache_query(select_opening_balances)
 _read_accounts = cache_query(select_accounts)
 
 
 def list_balances(office: Office) -> list[OpenItem]:
-    """Return the opening balances and payments on account, without what is paid on them.
+    """Return the opening balances, payments on account and shares, without what is paid on them.
 
     They have no mandate, because a direct debit must be announced by an invoice.
     """
     balances, accounts = read_opening_balances(office.folder), _read_accounts(office.folder)
-    if not (balances or accounts):
+    shares = read_shares(office.folder)
+    if not (balances or accounts or shares):
         return []
     people = {person.id: person for person in read_people(office.folder)}
     items = [
@@ -51,7 +58,22 @@ def list_balances(office: Office) -> list[OpenItem]:
         )
         for member, (cents, day) in balances.items()
     ]
+    for member, own in shares.items():
+        items += _list_share_items(people[member], own)
     return items + [make_account_item(people[member], day) for member, day in accounts.items()]
+
+
+def _list_share_items(person: Person, shares: Shares) -> Iterator[OpenItem]:
+    for kind, day in shares.days.items():
+        if kind != "earlier":  # Such a share leaves nothing open.
+            yield OpenItem(
+                reference=make_share_reference(person.id, kind),
+                member=person.member.party,
+                documents=(name_share(person.id, kind),),
+                due=day + SHARE_TERM if kind == "new" else day,
+                owed_cents=shares.totals[kind] * (1 if kind == "new" else -1),
+                balance_type="share" if kind == "new" else "repayment",
+            )
 
 
 def make_account_item(person: Person, day: date) -> OpenItem:

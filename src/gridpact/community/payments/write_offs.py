@@ -8,9 +8,14 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.bank import WRITTEN_OFF
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.write_offs import insert_write_off
+from gridpact.community.findings import build_stop
+from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.payments.balances import dues, entries_of, read_owners, require_at_rest
 from gridpact.community.payments.ledger_balances import book_manually, follow_booking
+from gridpact.community.payments.other_items import read_shares
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.core.errors import Problem
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -26,13 +31,31 @@ def list_write_offs(books: Reconciliation, names: Sequence[str]) -> list[OpenIte
     """Return the named items, after checking that what is open on them can be written off.
 
     Raises:
-        InputError: an invoice is unknown, is in a SEPA file, or waits for its replacement.
+        InputError: an invoice is unknown, is in a SEPA file, waits for its replacement, or
+            includes a share.
     """
     references = {books.find_reference(name): name for name in names}
     for due in dues(books.office):
         if due.item.reference in references and not due.is_remainder:
             require_at_rest(due, references[due.item.reference])
-    return [books.matcher.items[reference] for reference in references]
+    items = [books.matcher.items[reference] for reference in references]
+    for item in items:
+        if text := describe_unpaid_share(books.office, item):
+            raise build_stop("share_not_written_off", [Problem(references[item.reference], text)])
+    return items
+
+
+def describe_unpaid_share(office: Office, item: OpenItem) -> Message | None:
+    """Return the remedy if an item includes a share, which a write-off would count as paid."""
+    shares = read_shares(office.folder).get(read_owners(office).get(item.reference, ""))
+    if not (shares and shares.held_cents and item.reference in shares.unpaid):
+        return None
+    if item.open_cents <= REMAINDER_MAX_CENTS and not item.balance_type:
+        return None
+    return Message(
+        "This amount includes an unpaid share, which is no loss. Lower the member's new shares to "
+        "what was paid, and then write off any rest."
+    )
 
 
 def sum_by_member(office: Office, items: Iterable[OpenItem]) -> dict[str, int]:

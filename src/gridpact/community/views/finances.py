@@ -18,6 +18,7 @@ from gridpact.community.database.opening_balances import (
 )
 from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.database.sales import make_sales_reference
+from gridpact.community.database.shares import make_share_reference
 from gridpact.community.database.versions import read_version
 from gridpact.community.payments.balances import batches_of, booked_until, dues, entries_of
 from gridpact.community.payments.batches import files_for_bank, require_issued_items
@@ -29,7 +30,7 @@ from gridpact.community.views.books.cash_flow import BankMonth, Flows, sum_flows
 from gridpact.community.views.books.cash_report import CashReport, compute_cash_report
 from gridpact.community.views.books.entries import EntryRow, list_entries
 from gridpact.community.views.books.invoice_list import InvoiceRow, label_namesakes, list_invoices
-from gridpact.community.views.books.labels import ON_ACCOUNT, OPENING, SALES
+from gridpact.community.views.books.labels import KINDS, ON_ACCOUNT, OPENING, SALES
 from gridpact.community.views.books.money_accounts import MoneyAccount, list_bank_accounts
 from gridpact.community.views.books.records import Records, read_records
 from gridpact.community.views.checks import check_statements
@@ -81,6 +82,8 @@ class Finances:
             names[make_sales_reference(member)] = SALES
             names[make_opening_reference(member)] = OPENING
             names[make_account_reference(member)] = ON_ACCOUNT
+            names[make_share_reference(member)] = KINDS["share"]
+            names[make_share_reference(member, "repaid")] = KINDS["repayment"]
         subjects = {
             reference: Subject(member, records.parties[member].name, reference, names[reference])
             for reference, member in records.owners.items()

@@ -23,9 +23,11 @@ from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import entries_of, read_owners
+from gridpact.community.payments.other_items import read_shares
 from gridpact.community.periods.issue_log import (
     list_own_documents,
 )
+from gridpact.community.views.books.shares import describe_holder
 from gridpact.community.views.devices.readings import list_stored_readings
 from gridpact.community.views.energy.retained_sales import list_own_sales
 from gridpact.community.views.period_totals import list_own_totals
@@ -58,11 +60,14 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             "received": application.received,
             "fields": application.fields,
             "consent": application.consent,
+            "terms": application.terms and application.terms._asdict(),
         }
     folder = office.folder
     preferences = read_all_preferences(folder).get(person.id)
     prices = read_supplier_prices(folder).get(person.id)
+    shares = read_shares(folder).get(person.id)
     optional = {
+        "shares": shares and describe_holder(person.id, person.member.party, shares),
         "change_requests": list_own_requests(folder, person.id),
         "preferences": preferences and msgspec.structs.asdict(preferences),
         "battery_report": read_battery_report(folder, person.id),

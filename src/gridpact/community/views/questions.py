@@ -11,6 +11,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.question_types import Question
+from gridpact.community.views.books.shares import ask_about_shares
 from gridpact.community.views.devices.questions import ask_about_devices
 from gridpact.community.views.fee_questions import ask_about_fees
 from gridpact.community.views.member_questions import (
@@ -48,6 +49,7 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_fees(office),
         *ask_about_plants(office, people),
         *ask_about_devices(office, people),
+        *ask_about_shares(office, people),
         *_ask_about_lasting_warnings(office),
     )
     return select_open(office, questions)

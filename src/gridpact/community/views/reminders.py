@@ -13,12 +13,12 @@ from gridpact.community.database.reminders import (
     ReminderItem,
     select_reminders,
 )
-from gridpact.community.payments.balances import account_items
+from gridpact.community.payments.balances import account_items, dues
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.holds import find_named_references
 from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.views.books.entries import list_entries
-from gridpact.community.views.books.invoice_list import list_invoices
+from gridpact.community.views.books.invoice_list import InvoiceRow, list_invoices
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.office import Office
-    from gridpact.community.views.books.invoice_list import InvoiceRow
     from gridpact.community.views.books.records import Records
 
 FOLDER = "reminders"
@@ -85,7 +84,7 @@ def list_overdue(
     """Yield each overdue invoice with the reason to withhold its reminder, or with None."""
     overdue = [
         row
-        for row in list_invoices(office, records, today)
+        for row in (*list_invoices(office, records, today), *_list_balances(office, records, today))
         if row.state == "overdue" and row.open_cents > 0
     ]
     totals: dict[str, int] = defaultdict(int)
@@ -117,6 +116,18 @@ def list_overdue(
             yield row, "paid_on_account"
         else:
             yield row, None
+
+
+def _list_balances(office: Office, records: Records, today: date) -> Iterator[InvoiceRow]:
+    """Yield the overdue shares and opening balances that no invoice will collect, like invoices."""
+    for due in dues(office):
+        item, cents = due.item, due.cents
+        if item.balance_type and due.was_carried and item.due < today:
+            member = records.owners[item.reference]
+            yield InvoiceRow(
+                *(item.documents[0], "invoice", member, item.member.name, ""),
+                *(item.due, item.due, item.reference, cents, 0, cents, cents, "overdue"),
+            )
 
 
 def path_of(office: Office, reminder: Reminder) -> Path:

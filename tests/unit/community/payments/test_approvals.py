@@ -175,6 +175,19 @@ def test_a_large_overpayment_is_in_the_books_and_holds_up_no_other_member(folder
     assert (read_cents(folder, "m1"), list_states(folder)) == (before["m1"] + 100_000, {})
 
 
+def test_shares_and_their_repayment_count_against_the_limit(folder):
+    table, before = folder.parent / "shares.csv", read_cents(folder, "m1")
+    command = "community", "opening", folder, table, "--date", "2026-11-01", "--shares"
+    table.write_text("Ada Moser;900\n")
+    run(*command, "earlier")  # It moves no money.
+    list_stops(*command, "repaid")
+    list_stops(*command, "new")
+    assert read_cents(folder, "m1") == before
+    table.write_text("Ada Moser;20\n")
+    run(*command, "new")
+    assert read_cents(folder, "m1") == before - 2000
+
+
 def test_opening_balances_wait_as_a_whole_and_a_partner_approves_on_its_page(folder):
     table = folder.parent / "balances.csv"
     table.write_text("Ada Moser;900\nBen Kern;10\n")

@@ -34,7 +34,7 @@ def books(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Show a year's cash report, result, VAT totals and trial balance, or export its books.
+    """Show a year's cash report, result, VAT totals, trial balance and shares, or export them.
 
     Example: `gridpact community books sonnfeld 2026 --out books-2026`
     """
@@ -45,21 +45,24 @@ def books(
     from gridpact.community.views.books.records import read_records
     from gridpact.community.views.books.reports import describe_year
     from gridpact.community.views.books.result import compute_result
+    from gridpact.community.views.books.shares import list_holders, tabulate_holders
     from gridpact.community.views.books.statements import compute_producer_statements
 
     office = open_office(folder)
     records = read_records(office)
     cash, result = compute_cash_report(office, records, year), compute_result(records, year)
-    files = []
+    holders, files = list_holders(office, records, year), []
     if out:
         _secure_export(folder)
         with progress_bar("exporting", quiet=as_json) as show:
             files = export_year(office, records, year, out, clock.today(office), show)
     if as_json:
         producers = compute_producer_statements(records, year)
-        print_records(records, **asdict(result), producers=producers, files=files, cash=cash)
+        values = {"producers": producers, "files": files, "cash": cash, "shares": holders}
+        print_records(records, **asdict(result), **values)
         return
-    print_parts(records, describe_year(cash, result, office.settings.currency))
+    parts = describe_year(cash, result, office.settings.currency)
+    print_parts(records, [*parts, tabulate_holders(holders)] if holders else parts)
     if out:
         typer.echo(f"\nWrote {len(files)} files to {out}. Start with {out / files[0]}.")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
@@ -12,6 +12,8 @@ from gridpact.apps.cli.office.commands import Folder, Passphrase
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
+
+_SHARE_VERBS = {"new": "subscribes", "earlier": "has paid in", "repaid": "is repaid"}
 
 
 def opening(
@@ -29,11 +31,18 @@ def opening(
     day: Annotated[
         datetime, typer.Option("--date", formats=["%Y-%m-%d"], help="Date of the balances.")
     ],
+    shares: Annotated[
+        Literal["new", "earlier", "repaid"] | None,
+        typer.Option(
+            help="The amounts are members' totals of cooperative shares: new ones to collect, "
+            "earlier ones that are paid, or those to repay."
+        ),
+    ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only list the balances.")] = False,
     as_json: Json = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Enter or correct members' opening balances, or the balance of the bank account or cash.
+    """Enter or correct members' opening balances or shares, or the balance of bank or cash.
 
     The balance of bank or cash is that at the end of the day. An empty amount removes it.
 
@@ -41,12 +50,16 @@ def opening(
     """
     from gridpact.community.actions.account_balances import SetAccountBalances, split_account_lines
     from gridpact.community.actions.opening_balances import SetOpeningBalances
+    from gridpact.community.actions.shares import SetShares
     from gridpact.energy.tables.dialect import decode_text
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json)
-    accounts, text = split_account_lines(runner.office, decode_text(table.read_bytes()))
+    text = decode_text(table.read_bytes())
+    accounts, text = ({}, text) if shares else split_account_lines(runner.office, text)
     of_accounts = SetAccountBalances(accounts, day.date())
     of_members = SetOpeningBalances(text, day.date())
+    if shares:
+        of_members = SetShares(text, day.date(), shares)
     # Planned first, so that an error in any line changes nothing.
     account_plan = runner.plan(of_accounts) if accounts else None
     balances, summaries = [], []
@@ -71,5 +84,6 @@ def opening(
     for _, name, old_cents, cents in balances:
         amount = f"{abs(cents) / 100:,.2f} {currency}"
         before = f" (was {old_cents / 100:,.2f})" if old_cents not in (0, cents) else ""
-        typer.echo(f"{name} {'gets' if cents < 0 else 'owes'} {amount}{before}")
+        verb = _SHARE_VERBS[shares] if shares else "gets" if cents < 0 else "owes"
+        typer.echo(f"{name} {verb} {amount}{before}")
     typer.echo("\n".join(map(str, summaries)) or "Nothing was changed.")

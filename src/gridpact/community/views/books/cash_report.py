@@ -7,8 +7,11 @@ from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal, get_args
 
+from gridpact.community.database.connection import read_database
 from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
+from gridpact.community.database.shares import make_share_reference, select_shares
+from gridpact.community.invoicing.write_offs import limit_cents
 from gridpact.community.views.books.money_accounts import (
     MoneyAccount,
     find_possible_duplicate,
@@ -23,6 +26,8 @@ Purpose = Literal[
     "invoices",
     "credit_notes",
     "members",
+    "shares",
+    "repayments",
     "other_income",
     "other_costs",
     "bank_charges",
@@ -35,6 +40,8 @@ Purpose = Literal[
 _IS_INCOME: dict[Purpose, bool] = {
     "invoices": True,
     "collected": True,
+    "shares": True,
+    "repayments": False,
     "credit_notes": False,
     "sellers": False,
 }
@@ -112,7 +119,7 @@ def compute_cash_report(office: Office, records: Records, year: int) -> CashRepo
         # An account that was closed in an earlier year needs no more statements.
         if is_used or check.closing_cents or check.difference_cents:
             checks.append(check)
-    income, expenses = _sum_payments(records, year)
+    income, expenses = _sum_payments(office, records, year)
     duplicate = find_possible_duplicate(records, accounts[:-1])
     is_in_year = duplicate and records.entries[duplicate].day.year == year
     return CashReport(
@@ -156,7 +163,9 @@ def _check_account(account: MoneyAccount, year: int) -> AccountCheck:
     )
 
 
-def _sum_payments(records: Records, year: int) -> tuple[list[CashRow], list[CashRow]]:
+def _sum_payments(
+    office: Office, records: Records, year: int
+) -> tuple[list[CashRow], list[CashRow]]:
     """Return the income and the expenses. Set-offs move no money, and so are in neither."""
     # Netted by voucher first, so that a booking and its reversal count on neither side.
     paid: Counter[tuple[str, Account, str]] = Counter()
@@ -169,6 +178,7 @@ def _sum_payments(records: Records, year: int) -> tuple[list[CashRow], list[Cash
             paid[row.voucher, row.credit if cents > 0 else row.debit, row.reference] += cents
     purposes = _classify_references(records)
     sums: Counter[tuple[Purpose, str, bool | None]] = Counter()
+    for_invoices: Counter[str] = Counter()
     for (voucher, account, reference), cents in paid.items():
         purpose, category = _PURPOSES.get(account) or purposes.get(reference, "members"), ""
         if purpose in ("other_income", "other_costs"):
@@ -177,6 +187,12 @@ def _sum_payments(records: Records, year: int) -> tuple[list[CashRow], list[Cash
         # A neutral category is netted, so that a transfer between bank and cash is on no side.
         side = None if purpose == "neutral" else _IS_INCOME.get(purpose, cents > 0)
         sums[purpose, category, side] += cents
+        if purpose == "invoices":
+            for_invoices[records.owners[reference]] += cents
+    for member, share_cents in _sum_invoiced_shares(office, year).items():
+        cents = limit_cents(share_cents, for_invoices[member])  # The rest was set off.
+        sums["invoices", "", True] -= cents
+        sums["shares", "", True] += cents
     income, expenses = [], []
     for key in sorted(sums, key=lambda key: (get_args(Purpose).index(key[0]), key[1])):
         (purpose, category, side), cents = key, sums[key]
@@ -187,9 +203,22 @@ def _sum_payments(records: Records, year: int) -> tuple[list[CashRow], list[Cash
     return income, expenses
 
 
+def _sum_invoiced_shares(office: Office, year: int) -> Counter[str]:
+    """Return the cents of each member's shares that were paid with invoices in a year."""
+    cents: Counter[str] = Counter()
+    with read_database(office.folder) as db:
+        for sign, last_year in ((1, year), (-1, year - 1)):
+            for member, shares in select_shares(db, date(last_year, 12, 31)).items():
+                cents[member] += sign * shares.invoiced_paid_cents
+    return cents
+
+
 def _classify_references(records: Records) -> dict[str, Purpose]:
-    """Return the purposes of all payment references but those that have no document."""
+    """Return the purposes of all references but opening balances and payments on account."""
     purposes: dict[str, Purpose] = {}
+    for member in records.parties:
+        purposes[make_share_reference(member)] = "shares"
+        purposes[make_share_reference(member, "repaid")] = "repayments"
     for _, _, document in records.documents.values():
         own: Purpose = "invoices" if document.kind == "invoice" else "credit_notes"
         purposes[document.reference] = "collected" if document.organiser else own

@@ -19,6 +19,8 @@ _PURPOSES: dict[Purpose, Message] = {
     "invoices": Message("Members' payments for energy and fees"),
     "credit_notes": Message("Payouts to producers"),
     "members": Message("Members' earlier balances and payments on account"),
+    "shares": Message("Shares paid in (equity, no income)"),
+    "repayments": Message("Shares repaid (equity, no expense)"),
     "other_income": labels.ACCOUNTS[Account.OTHER_INCOME],
     "other_costs": labels.ACCOUNTS[Account.OTHER_COSTS],
     "bank_charges": labels.ACCOUNTS[Account.BANK_CHARGES],

@@ -19,6 +19,7 @@ from gridpact.community.views.books.pdf import Letter, write_pdf
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.community.views.books.sales_letter import compose_sales_statement, write_sales_csv
+from gridpact.community.views.books.shares import list_holders, tabulate_holders
 from gridpact.community.views.books.statements import (
     AccountStatement,
     compute_account_statements,
@@ -72,7 +73,7 @@ def list_files(
     cash = compute_cash_report(office, records, year)
     summary = reports.describe_year(cash, compute_result(records, year), settings.currency)
     title = Message("Annual accounts {year}", year=str(year))
-    accounts = list_active_accounts(records, year)
+    accounts, holders = list_active_accounts(records, year), list_holders(office, records, year)
 
     @cache
     def list_sheets() -> list[Table]:
@@ -86,6 +87,7 @@ def list_files(
             ),
             reports.tabulate_member_balances(accounts),
             *(*others, paid, money),  # Released sheets keep their positions.
+            *([tabulate_holders(holders)] if holders else []),
         ]
         return list(map(mark_rehearsal, sheets)) if office.is_rehearsal else sheets
 
@@ -95,6 +97,8 @@ def list_files(
         "journal.csv": lambda: write_csv(list_sheets()[0], translator),
         "invoices.csv": lambda: write_csv(list_sheets()[1], translator),
     }
+    if holders:
+        files["shares.csv"] = lambda: write_csv(list_sheets()[-1], translator)
     money = MoneyView(office)
     for account in accounts:
         letter = compose_account_statement(records, money, account, today)

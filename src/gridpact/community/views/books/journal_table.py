@@ -6,10 +6,9 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.journal import Account
-from gridpact.community.database.opening_balances import name_opening_balance
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.invoice_list import kind_of
-from gridpact.community.views.books.statements import classify_cashless
+from gridpact.community.views.books.statements import classify_cashless, name_voucher
 from gridpact.community.views.books.tables import Cell, Cents, Table
 from gridpact.core.text.translation import DayRange, Message, join_messages
 
@@ -36,7 +35,7 @@ def tabulate_journal(records: Records, year: int) -> Table:
             texts = entry.category if entry else "", _describe_posting(records, row)
             is_document = row.voucher in records.documents
             number = row.voucher if is_document else _find_number(versions[row.reference], row)
-            voucher = row.voucher or name_opening_balance(row.member)  # Only these have none.
+            voucher = name_voucher(row)
             rows.append([row.day, voucher, *accounts, Cents(row.cents), *party, *texts, number])
     header = (
         *(labels.DATE, labels.VOUCHER, labels.DEBIT, labels.CREDIT, labels.AMOUNT),

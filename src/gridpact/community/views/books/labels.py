@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.accounts import EntryType
 from gridpact.community.database.journal import CORRECTION, REVERSAL, Account
 from gridpact.community.database.opening_balances import OPENING_BALANCE
+from gridpact.community.database.shares import EARLIER_SHARE, REPAYMENT, SHARE
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
     from gridpact.community.views.books.invoice_list import InvoiceRow
     from gridpact.community.views.books.statements import StatementLine
 
+SHARES = Message("Cooperative shares")
 ACCOUNTS = {
     Account.BANK: Message("Bank account"),
     Account.CASH: Message("Cash"),
@@ -33,6 +35,7 @@ ACCOUNTS = {
     Account.SET_OFFS: Message("Set-offs"),
     Account.NEUTRAL: Message("Neutral entries"),
     Account.SELLERS: Message("Still to collect for sellers"),
+    Account.SHARES: SHARES,
     Account.RETAINED_RESULT: Message("Result of earlier years"),
 }
 KINDS = {
@@ -46,6 +49,8 @@ KINDS = {
     "write_off": Message("Write-off"),
     "sales": Message("Collected for your sales"),
     "opening_balance": Message("Balance from the previous program"),
+    "share": Message("Cooperative share"),
+    "repayment": Message("Repayment of shares"),
 }
 POSTINGS = {
     "set_off": KINDS["set_off"],
@@ -57,6 +62,9 @@ JOURNAL_TEXTS = {
     REVERSAL: Message("Reversal"),
     CORRECTION: Message("Correction"),
     OPENING_BALANCE: KINDS["opening_balance"],
+    SHARE: KINDS["share"],
+    EARLIER_SHARE: Message("Shares that were paid earlier"),
+    REPAYMENT: KINDS["repayment"],
     "reverse charge": Message("VAT owed under reverse charge"),
 }
 """The texts that the journal stores, which are English keys."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.invoicing.references import is_share_reference, make_reference
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.pdf import Letter, Transfer
 from gridpact.community.views.books.tables import Cell, Cents, Table
@@ -143,6 +144,12 @@ def compose_reminder(records: Records, reminder: Reminder, known_until: date | N
     rows: list[list[Cell]] = []
     transfers = []
     for item in reminder.items:
+        if item.number not in records.documents:  # a share or an opening balance
+            is_share = is_share_reference(reference := make_reference(item.number))
+            label = labels.KINDS["share" if is_share else "opening_balance"]
+            rows.append([label, "", "", Cents(item.cents)])
+            transfers.append(Transfer(item.cents, reference, item.number))
+            continue
         document = records.documents[item.number].document
         rows.append([item.number, document.issued, document.due, Cents(item.cents)])
         # One transfer for each invoice, so that the payment can be matched by its reference.
@@ -150,6 +157,12 @@ def compose_reminder(records: Records, reminder: Reminder, known_until: date | N
     header = (labels.DOCUMENT, labels.DATE, labels.DUE, labels.OPEN)
     parts: list[Message | Table | Transfer] = [
         Message(
+            "The following is still open. Please transfer each amount with its own reference by "
+            "{day}.",
+            day=reminder.due,
+        )
+        if any(item.number not in records.documents for item in reminder.items)
+        else Message(
             "We have not yet received your payment for the following invoice. "
             "Please transfer the open amount by {day}.",
             "We have not yet received your payment for the following invoices. "

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Literal
 from gridpact.community.database.journal import Account, JournalRow
 from gridpact.community.database.opening_balances import OPENING_BALANCE
 from gridpact.community.database.sales import make_sales_reference
+from gridpact.community.database.shares import EARLIER_SHARE, REPAYMENT, SHARE
 from gridpact.community.views.books.invoice_list import DocumentKind, kind_of
 from gridpact.community.views.books.records import sign_of
 
@@ -19,10 +20,17 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Document
     from gridpact.community.views.books.records import Records
 
+_BalanceKind = Literal["sales", "opening_balance", "share", "repayment"]
 LineKind = (
-    DocumentKind
-    | Literal["payment", "payout", "return", "set_off", "write_off", "sales", "opening_balance"]
+    DocumentKind | Literal["payment", "payout", "return", "set_off", "write_off"] | _BalanceKind
 )
+_UNDOCUMENTED: dict[str, LineKind] = {
+    OPENING_BALANCE: "opening_balance",
+    SHARE: "share",
+    EARLIER_SHARE: "share",
+    REPAYMENT: "repayment",
+}
+"""The kinds of the journal's rows that have no voucher, by their text."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,6 +192,12 @@ def _compute_statements(
     }
 
 
+def name_voucher(row: JournalRow) -> str:
+    """Return a row's voucher, or a name such as `opening-m3` or `share-m3` if it has none."""
+    prefix = row.text.removesuffix(" balance").replace(" ", "-")
+    return row.voucher or f"{prefix}-{row.member}"
+
+
 def classify_cashless(row: JournalRow) -> LineKind | None:
     """Return the kind of a row that settles or opens an amount without money, if it is one."""
     return "write_off" if row.change_of(Account.WRITE_OFFS) else _classify_transfer(row)
@@ -193,8 +207,8 @@ def _classify_transfer(row: JournalRow) -> LineKind | None:
     """Return the kind of a row that is neither a document nor a payment, if it is one."""
     if row.change_of(Account.SET_OFFS):
         return "set_off"
-    if row.text == OPENING_BALANCE:
-        return "opening_balance"
+    if row.text in _UNDOCUMENTED:
+        return _UNDOCUMENTED[row.text]
     is_sale = row.change_of(Account.SELLERS) and row.reference == make_sales_reference(row.member)
     return "sales" if is_sale else None
 

@@ -3,7 +3,15 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.reports import accountant, downloads, gains, lock, readings, year
+from gridpact.apps.web.office.reports import (
+    accountant,
+    downloads,
+    gains,
+    lock,
+    readings,
+    shares,
+    year,
+)
 from gridpact.apps.web.site import Part
 from gridpact.community.modes.lookup import get_mode
 
@@ -16,6 +24,8 @@ def build_part(community: Community) -> Part:
             year.show_year,
             year.show_invoices,
             year.show_accounts,
+            shares.show_shares,
+            shares.save_shares,
             lock.lock_year,
             lock.unlock_year,
             gains.show_gains,

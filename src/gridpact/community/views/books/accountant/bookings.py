@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.database.invoices import find_account
 from gridpact.community.database.journal import Account
-from gridpact.community.database.opening_balances import OPENING_BALANCE, name_opening_balance
+from gridpact.community.database.opening_balances import OPENING_BALANCE
+from gridpact.community.database.shares import EARLIER_SHARE
 from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.types import Vat, VatTotal
 from gridpact.community.views.books import labels
@@ -20,6 +21,7 @@ from gridpact.community.views.books.accountant.tax_cases import Amount, build_am
 from gridpact.community.views.books.input_vat import Deductions, compute_vat
 from gridpact.community.views.books.records import separate_untaxed, sign_of
 from gridpact.community.views.books.reverse_charge import add_owed_vat
+from gridpact.community.views.books.statements import name_voucher
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 
@@ -74,15 +76,15 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     Raises:
         InputError: the journal has VAT that belongs to no amount.
     """
-    openings = {
-        row.reference: name_opening_balance(row.member)
+    undocumented = {
+        row.reference: name_voucher(row)
         for row in records.journal
-        if row.text == OPENING_BALANCE and row.member
+        if not row.voucher and row.text != EARLIER_SHARE
     }
     vouchers: dict[tuple[date, str], list[JournalRow]] = defaultdict(list)
     for row in records.journal:
         if first_day <= row.day <= last_day:
-            vouchers[row.day, row.voucher or openings.get(row.reference, "")].append(row)
+            vouchers[row.day, name_voucher(row)].append(row)
     deductions = Deductions(
         records.settings, records.own_documents, records.reductions, records.facts
     )
@@ -104,7 +106,7 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
     for (day, voucher), rows in vouchers.items():
         pairs, taxed = _sum_pairs(rows), list[tuple[Pair, Amount]]()
         issued, entry = records.documents.get(voucher), records.entries.get(voucher)
-        is_opening = rows[0].text == OPENING_BALANCE
+        is_opening = rows[0].text in (OPENING_BALANCE, EARLIER_SHARE)
         note = labels.OPENING.translate(records.settings.language) if is_opening else rows[0].text
         if issued and not issued.document.organiser:
             may_deduct = deductions.is_allowed(issued.period, day)
@@ -129,7 +131,8 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
             if member:
                 details = [names[member]]
             document = issued.document if issued and index < len(taxed) else None
-            settled = openings.get(pair.reference) or _find_number(versions[pair.reference], day)
+            settled = _find_number(versions[pair.reference], day)
+            settled = undocumented.get(pair.reference, settled)
             bookings.append(
                 Booking(
                     day=day,
@@ -139,11 +142,11 @@ def list_bookings(records: Records, first_day: date, last_day: date) -> list[Boo
                     counter=pair.counter,
                     amount=amount,
                     member=member,
-                    invoice="" if issued or is_opening else settled,
+                    invoice="" if issued or is_opening or not rows[0].voucher else settled,
                     category=category,
                     text=" ".join(filter(None, [voucher, *details])),
                     supply=_find_supply(document),
-                    is_opening=is_opening,
+                    is_opening=is_opening and pair.account is not Account.SHARES,
                 )
             )
     moves = _list_reclassifications(records, deductions, names)
