@@ -4,13 +4,16 @@ Each member's invoiced total must be that of the final facts.
 `python -m tests.properties.office_correction_driver 0 1000` runs a range of seeds.
 """
 
+import re
 from calendar import monthrange
 from collections import Counter
 from dataclasses import replace
 from datetime import UTC, date, datetime
 from fractions import Fraction
+from random import Random
 
 from tests.properties import office_contract_model as contract_model
+from tests.properties import office_fee_model as fee_model
 from tests.properties import office_model as model
 from tests.properties.office_contract_driver import MarketSequence
 from tests.properties.office_contract_model import DAY
@@ -23,8 +26,10 @@ from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing.factur_x import write_xml
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.input_vat import Deductions
@@ -52,7 +57,7 @@ class Mistakes:
     """
 
     steps = 16
-    days = model.DAYS
+    days, plants = model.DAYS, (model.PLANT,)
     slack_cents = 0
     """The most by which the division of whole Wh can change a member's total."""
 
@@ -62,13 +67,35 @@ class Mistakes:
         self.facts = {}
         """The true values of each closed month."""
         self.manual_cents = Counter()
+        self.settings |= {("group", n): groups for n, groups in fee_model.FIRST_GROUPS.items()}
+        # With their own generator, the groups leave the other events of known seeds as they are.
+        self.group_rng, self.has_groups = Random(self.seed), False
         super().set_up()
+        if not self.has_groups:
+            self.send_groups()
+
+    def write_file(self, name, text):
+        if name == "members.csv":
+            header, *rows = text.splitlines()
+            numbers = (int(re.search(r"member(\d+)@", row)[1]) for row in rows)
+            cells = (fee_model.write_groups(self.settings.get(("group", n), {})) for n in numbers)
+            rows = (f'{row};"{cell}"\n' for row, cell in zip(rows, cells, strict=True))
+            text, self.has_groups = f"{header};Mitgliedstarif\n{''.join(rows)}", True
+        return super().write_file(name, text)
+
+    def send_groups(self):
+        table = self.community.write_table(self.with_numbers, self.group_rng)
+        office, path = Office.open(self.folder), self.write_file("members.csv", table)
+        apply_update(office, update_of(office, path), self.key)
 
     def write_settings(self):
         lines = super().write_settings().splitlines(keepends=True)
         text = "".join(line for line in lines if not line.startswith(("vat", "fee_per_month")))
         fee, status = self.settings["fees"] / 100, self.settings["vat"]
-        return text.replace("[prices]", f'vat = "{status}"\n[prices]\nfee_per_month = {fee}') + FEES
+        fees = FEES + fee_model.write_fees(
+            self.settings["fees"], ("year", "quarter")[self.seed % 2]
+        )
+        return text.replace("[prices]", f'vat = "{status}"\n[prices]\nfee_per_month = {fee}') + fees
 
     def apply(self, action):
         session = Session(Office.open(self.folder), self.today, datetime.now(UTC), lambda: self.key)
@@ -94,8 +121,23 @@ class Mistakes:
 
     # Events
 
+    def change_group(self):
+        """Give a founder another group from a day that may be invoiced, and correct some months."""
+        rng, number = self.group_rng, self.group_rng.choice(list(fee_model.FIRST_GROUPS))
+        first_day = rng.choice([fee_model.START, rng.choice(self.days)])
+        earlier = {d: name for d, name in self.settings["group", number].items() if d < first_day}
+        groups = earlier | {first_day: rng.choice(["Full", "Reduced", "-"])}
+        self.settings["group", number] = groups
+        self.send_groups()
+        ids = {person.member.party.email: person.id for person in read_people(self.folder)}
+        fact = f"group:{ids[self.community.members[number - 1].email]}"
+        for month in (1, 2)[: self.closed_months]:
+            if rng.random() < 0.7 and self.correct(month, fact):
+                self.facts[month]["group", number] = groups
+
     def edit_for_the_future(self):
         self.replace_cancelled()
+        self.change_group()
         self.edit(self.rng.choice(["fees", "vat"]))
 
     def correct_setting(self):
@@ -158,6 +200,9 @@ class Mistakes:
                 net[number] += facts["fees"] * ((number, day.month) not in joined)
                 net[number] += JOINING_FEE_CENTS * (number not in joined)
                 joined |= {number, (number, day.month)}
+            taxed, untaxed = fee_model.sum_fees(day, facts, self.community.holders, self.plants)
+            net.update(taxed)
+            due.update({emails[number]: cents for number, cents in untaxed.items()})
             for number, cents in net.items():
                 due[emails[number]] += cents * (1 + RATES[facts["vat"]])
         return due
@@ -219,6 +264,55 @@ class SharingMistakes(Mistakes, Sequence):
         return net, gross
 
 
+class GridMistakes(SharingMistakes):
+    """A community that also bills grid energy, and whose plant delivers nothing on some days."""
+
+    def set_up(self):
+        self.grid_cents = {
+            "grid_import": {self.rng.choice(self.days[:2]): 32},
+            "grid_export": {self.rng.choice(self.days[:2]): 6},
+        }
+        super().set_up()
+        self.correct_plant()
+
+    def write_settings(self):
+        lines = (
+            f"{key} = {{{', '.join(f'{day} = {cents}' for day, cents in steps.items())}}}\n"
+            for key, steps in self.grid_cents.items()
+        )
+        return super().write_settings().replace("[prices]\n", "[prices]\n" + "".join(lines))
+
+    def correct_price(self):
+        steps = self.grid_cents[self.rng.choice(list(self.grid_cents))]
+        self.replace_cancelled()
+        steps[self.rng.choice(self.days)] = self.rng.randrange(0, 40, 8)
+        super().correct_price()
+
+    def correct_plant(self):
+        day, hourly_wh = self.rng.choice(self.days), self.community.hourly_wh
+        hourly_wh[model.PLANT, day] = 0 if hourly_wh[model.PLANT, day] else 9000
+        self.send_readings([day])
+
+    def list_mode_events(self):
+        return [*super().list_mode_events(), self.correct_plant]
+
+    def sum_energy_cents(self, day):
+        holders, hourly_wh = self.community.holders, self.community.hourly_wh
+        import_cents, export_cents = (
+            steps.get(max((since for since in steps if since <= day), default=None), 0)
+            for steps in self.grid_cents.values()
+        )
+        taken_wh = Counter()
+        for point in (point for point in model.CONSUMERS if holders[point, day]):
+            taken_wh[holders[point, day]] += 24 * hourly_wh[point, day]
+        if not (given_wh := 24 * hourly_wh[model.PLANT, day]):
+            return Counter({n: Fraction(import_cents * wh, 1000) for n, wh in taken_wh.items()}), {}
+        net, gross = super().sum_energy_cents(day)
+        surplus_wh = given_wh - taken_wh.total()
+        gross[holders[model.PLANT, day]] -= Fraction(export_cents * surplus_wh, 1000)
+        return net, gross
+
+
 class TradingMistakes(Mistakes, TradingSequence):
     def correct_price(self):
         """Enter other prices, which must not reach what the market has cleared."""
@@ -230,7 +324,7 @@ class TradingMistakes(Mistakes, TradingSequence):
 
 
 class ContractMistakes(Mistakes, MarketSequence):
-    days = contract_model.DAYS
+    days, plants = contract_model.DAYS, contract_model.PLANTS
     slack_cents = Fraction(len(days) * len(contract_model.HOURS) * 25, 1000)
     statuses = ("privat", "Kleinunternehmer", "regelbesteuert", "regelbesteuert")
 
@@ -298,7 +392,7 @@ class ContractMistakes(Mistakes, MarketSequence):
         return Counter(), gross
 
 
-KINDS = SharingMistakes, TradingMistakes, ContractMistakes
+KINDS = GridMistakes, TradingMistakes, ContractMistakes
 
 if __name__ == "__main__":
     run_seeds(*KINDS)

@@ -31,7 +31,14 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_application, set_accepting
 from gridpact.community.membership.changes import describe_billing
 from gridpact.community.membership.directory import find_person, read_people
-from gridpact.community.membership.fields import LABELS, PRICE_FROM, VAT_FROM, Fields, format_member
+from gridpact.community.membership.fields import (
+    GROUP_FROM,
+    LABELS,
+    PRICE_FROM,
+    VAT_FROM,
+    Fields,
+    format_member,
+)
 from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
@@ -147,7 +154,7 @@ class EditMember(Action[Edit, Person]):
         before = _read_fields(office, self.member_id)
         undated = list_undated_entries(office)
         apply_update(office, preview.update, session.key)
-        if any(name.startswith((PRICE_FROM, VAT_FROM)) for name in self.fields):
+        if any(name.startswith((GROUP_FROM, PRICE_FROM, VAT_FROM)) for name in self.fields):
             # A value from the member's first day has no date, although the form has asked for one.
             accept_values(office, (e for e in list_undated_entries(office) if e not in undated))
         if not self.member_id:

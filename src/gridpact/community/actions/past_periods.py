@@ -46,7 +46,7 @@ class CorrectPeriod(Action[CorrectionPlan, list[Difference]]):
     period: str
     facts: Sequence[str]
     """Any of `prices`, `tariff:NAME`, `fees`, `vat` for the community's status, `vat:ID` for a
-    member's, and `member:ID` for a member's metering points on days that have ended."""
+    member's, `group:ID` for its fee group, and `member:ID` for its points on ended days."""
     name = "correct"
     finishes_first = True
 

@@ -20,9 +20,10 @@ from gridpact.community.actions.settings_file import (
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.answers import Answer, insert_answers
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.period_facts import FEES, MEMBER, PRICES
+from gridpact.community.database.period_facts import FEES, GROUP, MEMBER, PRICES
 from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.member_types import Member
 from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.membership.own_prices import date_prices
 from gridpact.community.membership.timeline import OWN_PRICES, get_timeline, list_dates
@@ -46,7 +47,7 @@ class DatedValue(NamedTuple):
 
     settings: SettingsText | None = None
     people: Sequence[Person] = ()
-    """The members with a dated VAT status."""
+    """The members with a dated VAT status or fee group."""
     update: Update | None = None
     """The change of the members whose rows are divided."""
 
@@ -56,7 +57,7 @@ class SetFirstDay(Action[DatedValue, None]):
     """Answer from which day a value holds that was changed without a date."""
 
     key: str
-    """Its key in the settings, such as `prices.shared`, or else `vat:ID` or `members.price`."""
+    """A key of the settings such as `prices.shared`, or `vat:ID`, `group:ID`, `members.price`."""
     day: date
     name = "first-day"
     finishes_first = True
@@ -75,10 +76,12 @@ class SetFirstDay(Action[DatedValue, None]):
         if self.key == OWN_PRICES:
             return self._plan_prices(office, digest)
         if not entry.path:
-            statuses = {day: str(value) for day, value in self._list_steps(office, entry).items()}
+            steps = {day: str(name or "") for day, name in self._list_steps(office, entry).items()}
+            steps[FIRST_DATE] = steps.pop(min(steps))
             member = self.key.partition(":")[2]
+            change = Member.with_groups if self.key.startswith(GROUP) else Member.with_vat_timeline
             people = [
-                replace(p, member=p.member.with_vat_timeline(statuses)) if p.id == member else p
+                replace(p, member=change(p.member, steps)) if p.id == member else p
                 for p in read_people(office.folder)
             ]
             return Plan(DatedValue(people=people), (), digest, member, needs_key=False)

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.database.cache import cache_query
+from gridpact.community.member_types import GroupSteps
 from gridpact.community.tariffs.fees import Fee
-from gridpact.ledger.days.types import TimedPrices
+from gridpact.markets.sharing.days.pricing import CommonPrices
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -23,6 +24,8 @@ PRICES, FEES, VAT = "prices", "fees", "vat"
 """The names of facts. A member's VAT status is `vat:` followed by its id."""
 TARIFF, MEMBER = "tariff:", "member:"
 """The prefixes of a tariff's name, and of the id of a member whose ended days have changed."""
+GROUP = "group:"
+"""The prefix of the id of a member whose fee group is meant."""
 
 
 class FeeSchedule(msgspec.Struct, frozen=True):
@@ -63,8 +66,10 @@ class PeriodFacts(msgspec.Struct, frozen=True):
     """The community's earlier VAT statuses, by the day on which a correction replaced them."""
     closed_on: date | None = None
     """The day of the close or of its latest replacement, whatever date the documents have."""
-    ended_prices: dict[date, tuple[int, int, TimedPrices | None]] = {}
+    ended_prices: dict[date, CommonPrices] = {}
     """The common prices of the days that were corrected after they had ended on the ledger."""
+    groups: dict[str, GroupSteps] = {}
+    """The members' fee groups by id, if a fee names a group."""
 
     def get_own_status(self, day: date) -> str | dict[date, str]:
         """Return the community's VAT status in this period, as it was recorded on a day."""

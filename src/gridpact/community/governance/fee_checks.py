@@ -19,29 +19,51 @@ from gridpact.core.codec import CodecError, decode, encode
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.policy_checks import list_fee_problems, may_declare_fees
 from gridpact.ledger.governance.types import list_proposals
-from gridpact.ledger.policy.office import DeclareFees, FeeTable, get_fees, list_policy_proposals
+from gridpact.ledger.policy.office import (
+    FEE_TERMS_SINCE,
+    DeclareFees,
+    FeeTable,
+    get_fees,
+    list_policy_proposals,
+)
+from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.office import Office
-    from gridpact.ledger.rules.genesis import Genesis
+    from gridpact.operations.view import LedgerView
 
 _RESERVED_BYTES = 256
 """Bytes of a transaction that are reserved for its sender, nonce and signature."""
+_UPGRADE = Message(
+    "These kinds of fee need rules 8. First propose `--rules 8`, and then the fees."
+).in_browser(
+    Message(
+        "These kinds of fee need rules 8. First propose the new rules on the Ledger page, and "
+        "then the fees."
+    )
+)
 
 
-def find_table_problem(genesis: Genesis, table: FeeTable) -> str:
+def _needs_upgrade(view: LedgerView, table: FeeTable) -> bool:
+    return table.needs_rules_8 and rules_version(rules_of(view.genesis), view) < FEE_TERMS_SINCE
+
+
+def find_table_problem(view: LedgerView, table: FeeTable) -> Message | str:
     """Return the reason why the ledger cannot hold a table of fees, or ""."""
+    if _needs_upgrade(view, table):
+        return _UPGRADE
     try:
         size = len(encoded := encode(table))
         decode(FeeTable, encoded)
     except CodecError:
         return "the key of a fee has more than 100 characters; shorten it"
-    if size + _RESERVED_BYTES > genesis.limits.envelope_bytes:
+    if size + _RESERVED_BYTES > view.genesis.limits.envelope_bytes:
         return "the fees are too many for one transaction; remove those of invoiced years"
     return next(list_fee_problems(table), "")
 
@@ -52,7 +74,7 @@ def plan_fee_declaration(office: Office) -> list[Task]:
     if (
         are_fees_governed(office)
         and may_declare_fees(office.genesis, office.view, table)
-        and not find_table_problem(office.genesis, table)
+        and not find_table_problem(office.view, table)
     ):
         return [Task(Kind.DECLARE_FEES, DeclareFees(table), None, "the first fees")]
     return []
@@ -129,6 +151,8 @@ def _explain_missing_record(office: Office) -> Message:
 def _advise(office: Office) -> Message:
     if number := find_fee_proposal(office):
         return Message("Proposal {number} has these fees, and is not enacted yet.", number=number)
+    if _needs_upgrade(office.view, build_fee_table(office.settings)):
+        return _UPGRADE
     command = shlex.join(["gridpact", "validator", "proposal", "new", str(office.folder), "--fees"])
     return Message("Propose them with `{command}`.", command=command).in_browser(
         Message("Propose them on the Ledger page: choose “New proposal”, then “Fees”.")
@@ -147,7 +171,9 @@ def _list_amounts(table: FeeTable, days: list[date]) -> set[tuple[object, ...]]:
     amounts: set[tuple[object, ...]] = {(day, get_fee_micro(per_month, day)) for day in days}
     for key, fee in others.items():
         # A one-off fee of an earlier day goes on the next invoice too.
-        own = days if fee.per.endswith("-month") else [day for day in fee.amount if day <= days[-1]]
-        amounts |= {(key, fee.text, fee.per, day, get_fee_micro(fee.amount, day)) for day in own}
-    # A rate of 0 is the same as no fee, except that it ends an earlier joining fee.
-    return {item for item in amounts if item[-1] or "joining" in item}
+        own = days if fee.cycle == "month" else [day for day in fee.amount if day <= days[-1]]
+        terms = key, fee.text, fee.per, fee.group, fee.role, fee.outside_vat
+        rates = {(*terms, day, get_fee_micro(fee.amount, day)) for day in own}
+        # A rate of 0 is the same as no fee, except where it ends an earlier one.
+        amounts |= {rate for rate in rates if rate[-1] or fee.cycle not in ("month", "once")}
+    return amounts

@@ -93,7 +93,7 @@ def read_office_settings(folder: Path, option: str, subject: str) -> Settings:
 
 def _read_fees(view: StoreView, folder: Path) -> FeeTable:
     table = build_fee_table(read_office_settings(folder, "--fees", "fees"))
-    if problem := find_table_problem(view.genesis, table):
+    if problem := find_table_problem(view, table):
         raise InputError([Problem("--fees", problem)])
     if (agreed := get_fees(view)) is not None and is_same_table(agreed, table):
         message = Message("The settings have the agreed fees. Change them there first.")

@@ -43,7 +43,13 @@ _BASES = {
     FeeBasis.METER_MONTH: Message("per metering point and month"),
     FeeBasis.JOINING: Message("on joining"),
     FeeBasis.ONCE: Message("once for all members"),
+    FeeBasis.MEMBER_QUARTER: Message("per member and quarter"),
+    FeeBasis.METER_QUARTER: Message("per metering point and quarter"),
+    FeeBasis.MEMBER_YEAR: Message("per member and year"),
+    FeeBasis.METER_YEAR: Message("per metering point and year"),
+    FeeBasis.METER_JOINING: Message("once for each new metering point"),
 }
+_ROLES = {"consumer": Message("only for consumers"), "producer": Message("only for producers")}
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,10 +159,17 @@ def describe_fee_changes(old: FeeTable | None, new: FeeTable, currency: str) -> 
 
 
 def _describe_fee(fee: MemberFee, currency: str) -> Message:
+    terms = fee.terms
+    group = Message("only for the group “{group}”", group=make_printable(terms.group))
+    conditions = (
+        _ROLES.get(terms.role, ""),
+        group if terms.group else "",
+        Message("outside VAT") if terms.is_outside_vat else "",
+    )
     return Message(
         "“{name}”, {basis}, without VAT: {rates}",
         name=make_printable(fee.text) or Message("Monthly fee"),
-        basis=_BASES[fee.basis],
+        basis=join_messages(", ", _BASES[terms.basis], *conditions),
         rates=_describe_rates(fee, currency),
     )
 
@@ -168,7 +181,7 @@ def _describe_rates(fee: MemberFee, currency: str) -> Message:
         exact = join_messages(" ", Decimal(rate.amount_micro).scaleb(-6).normalize(), currency)
         amount = exact if rest else Money(cents * NANO_PER_CENT, currency)
         # The settings page gives an amount that had no date the earliest possible one.
-        if rate.first_day <= FIRST_DATE.isoformat() and fee.basis != FeeBasis.ONCE:
+        if rate.first_day <= FIRST_DATE.isoformat() and fee.terms.basis != FeeBasis.ONCE:
             parts.append(Message("at first {amount}", amount=amount) if fee.rates[1:] else amount)
         else:
             day = date.fromisoformat(rate.first_day)

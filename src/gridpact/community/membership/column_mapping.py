@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 FILE = "member-columns.json"
 FEE = "fee"
-"""The pattern of a column with fee groups. It is no field, since fees apply to all members."""
+"""The field of a column with fee groups."""
 _LEAVING = re.compile(
     r"austritt|ausgetreten|ausgeschieden|auszug|kündig|abmeld|abgemeldet|beendet|(?<!sp)ende\b"
     r"|\bbis\b|\b(end|exit|left|until|last day)\b|leav|terminat|cancel"
@@ -63,8 +63,8 @@ class ColumnQuestion(NamedTuple):
         """The sentences that say what happens without the column."""
         if self.field == FEE:
             return Message(
-                "Column {column} looks like a fee group, but is not used. All members pay the "
-                "same fees; a manual row can refund or charge a difference.",
+                "Column {column} looks like a fee group, but is not used. It has no effect on "
+                "the fees.",
                 column=shown(self.column),
             )
         if self.field == "payment":
@@ -82,7 +82,7 @@ class ColumnQuestion(NamedTuple):
     @property
     def message(self) -> Message:
         """The doubt, with the options that answer it in a terminal."""
-        fields = [IGNORE] if self.field == FEE else [self.field, IGNORE]
+        fields = self.field, IGNORE
         answers = " or ".join(f'--column "{self.column}={field}"' for field in fields)
         return verbatim(f"{self.doubt} Add {answers}.").in_browser(self.doubt)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
+from datetime import date
 from itertools import count
 from typing import TYPE_CHECKING
 
@@ -84,9 +85,11 @@ def identify_members(
 
 
 def _fill_omitted(old: Member, new: Member, debited: Collection[Mandate]) -> Member:
-    """Fill in the number, mandate reference and earlier VAT statuses that the table leaves out."""
+    """Fill in the number, mandate reference and earlier statuses or groups that a table omits."""
     if new.vat_timeline == old.vat:
         new = new.with_vat_timeline(old.vat_timeline)
+    if new.group_timeline == old.get_group(date.max):
+        new = replace(new, group_steps=old.group_steps)
     number = old.party.id if _get_number(new) in {"", _get_number(old)} else new.party.id
     if new.mandate and new.mandate.reference:
         return new.with_number(number)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 ADDRESS = ("street", "number", "postcode", "town")
 _SINGLE_VALUED = (
     *("email", "iban", "bic", "holder", "debit", "mandate", "signed", "last_used"),
-    *("vat_id", "tax_number", "role"),
+    *("vat_id", "tax_number", "role", "group"),
 )
 """Columns in which the filled cells of one member must agree."""
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.period_facts import FEES, MEMBER, PRICES, TARIFF, VAT
+from gridpact.community.database.period_facts import FEES, GROUP, MEMBER, PRICES, TARIFF, VAT
 from gridpact.community.database.timeline import Value, read_stored_tariffs, read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.membership.directory import read_people
@@ -26,6 +26,10 @@ if TYPE_CHECKING:
 
 OWN_PRICES = "members.price"
 """The key under which the first day of members' own prices and tariff names is asked for."""
+GRID_SUBJECTS = {
+    "grid_import": Message("Price for energy from the grid"),
+    "grid_export": Message("Price for energy fed into the grid"),
+}
 
 
 class Entry(NamedTuple):
@@ -33,7 +37,7 @@ class Entry(NamedTuple):
 
     key: str
     path: tuple[str, ...]
-    """Its place in the settings; empty for a member's VAT status or price."""
+    """Its place in the settings; empty for a member's VAT status, fee group or price."""
     fact: str
     """The name under which a correction applies it."""
     subject: Message
@@ -48,7 +52,8 @@ class Entry(NamedTuple):
     def get_value(self, value: Value, day: date) -> float | str | None:
         """Return what one of this entry's values says about a day."""
         if isinstance(value, int | float | str):
-            return value or None if self.fact == FEES else value
+            is_optional = self.has_gap and not self.fact.startswith(TARIFF)
+            return value or None if is_optional else value
         started = [first_day for first_day in value if first_day <= day]
         if not started and self.has_gap:
             return None
@@ -109,7 +114,9 @@ def _compare(office: Office) -> Timeline:
     for entry in _list_entries(office):
         is_tariff = entry.fact.startswith(TARIFF)
         # Members have paid the common price for a tariff that the settings lacked.
-        old = accepted.get(entry.key, {} if is_tariff and accepted else entry.value)
+        # The timeline of an earlier release has no grid prices, and then none were billed.
+        is_new = is_tariff or (entry.path[:1] == ("prices",) and entry.path[-1] in GRID_SUBJECTS)
+        old = accepted.get(entry.key, {} if is_new and accepted else entry.value)
         undated = timeline.own_prices if entry.fact.startswith(MEMBER) else timeline.undated
         if entry.is_undated_change(old):
             undated[entry.key] = entry
@@ -139,7 +146,7 @@ def _list_entries(office: Office) -> Iterator[Entry]:
     def build(
         path: tuple[str, ...], fact: str, subject: Message, value: Value, since: date | None
     ) -> Entry:
-        has_gap = fact == FEES or fact.startswith(TARIFF)
+        has_gap = fact == FEES or fact.startswith(TARIFF) or path[-1] in GRID_SUBJECTS
         return Entry(".".join(path), path, fact, subject, value, since, has_gap)
 
     prices, first_day, first_priced = settings.prices, _find_first(days), _find_first(priced)
@@ -147,10 +154,15 @@ def _list_entries(office: Office) -> Iterator[Entry]:
     yield build(("prices", "shared"), PRICES, subject, prices.shared, first_priced)
     subject = Message("Price for producers")
     yield build(("prices", "delivered"), PRICES, subject, prices.delivered, first_priced)
+    for name, subject in GRID_SUBJECTS.items():
+        yield build(("prices", name), PRICES, subject, getattr(prices, name), first_priced)
     for key, timed in settings.time_of_day.items():
         subject = Message("Price for producers in “{name}”", name=timed.label)
         since = _find_first(priced, min(timed.shared))
         yield build(("time_of_day", key, "delivered"), PRICES, subject, timed.delivered, since)
+        for name, price in GRID_SUBJECTS.items():
+            subject = Message("{price} in “{name}”", price=price, name=timed.label)
+            yield build(("time_of_day", key, name), PRICES, subject, getattr(timed, name), since)
     subject = Message("Monthly fee")
     yield build(("prices", "fee_per_month"), FEES, subject, prices.fee_per_month, first_day)
     yield build(("vat",), VAT, Message("VAT of the community"), settings.vat, first_day)
@@ -159,6 +171,14 @@ def _list_entries(office: Office) -> Iterator[Entry]:
         since = _find_first(priced, _find_start(item for item in holdings if item.tariff == name))
         subject, price = Message("Tariff “{name}”", name=name), settings.tariffs.get(name, {})
         yield build(("tariffs", name), f"{TARIFF}{name}", subject, price, since)
+    group_fees = [min(fee.amount) for fee in settings.fees.values() if fee.group]
+    # No group is on the ledger, so it needs a first day only once a fee for a group is invoiced.
+    invoiced = sorted(day for name in office.issued_periods() for day in settings.days_of(name))
+    for person in people if group_fees else ():
+        member, key = person.member, f"{GROUP}{person.id}"
+        since = _find_first(invoiced, max(min(group_fees), _find_start(member.holdings)))
+        subject = Message("Fee group of {name}", name=member.name)
+        yield Entry(key, (), key, subject, member.group_timeline, since)
     for person in people:
         member, key = person.member, f"{VAT}:{person.id}"
         # A buyer's status matters only for the reverse charge, which sharing does not have.

@@ -31,9 +31,9 @@ def format_statuses(member: Member, names: Mapping[str, str], preposition: str =
     return ", ".join([names.get(first[1], first[1]), *steps])
 
 
-def split_statuses(text: str) -> dict[date, str] | None:
+def split_statuses(text: str, separators: str = ",;") -> dict[date, str] | None:
     """Return a cell's words by first day, or None unless all but the first have rising dates."""
-    first, *later = re.split(r"\s*[,;]\s*", text)
+    first, *later = re.split(rf"\s*[{separators}]\s*", text)
     words = {FIRST_DATE: first}
     for part in later:
         match = _STEP.fullmatch(part)

@@ -3,26 +3,21 @@
 from __future__ import annotations
 
 from datetime import date
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, get_args
 
-from gridpact.community.tariffs.fees import Fee
+from gridpact.community.tariffs.fees import Basis, Fee
 from gridpact.community.tariffs.prices import get_fee_micro
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.policy.office import FeeBasis, FeeRate, FeeTable, MemberFee, get_fees
+from gridpact.ledger.policy.office import FeeBasis, FeeRate, FeeTable, FeeTerms, MemberFee, get_fees
 from gridpact.ledger.rules.seats import separates_duties
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.settings import Settings
 
-_NAMES: dict[FeeBasis, Literal["member-month", "meter-month", "joining", "once"]] = {
-    FeeBasis.MEMBER_MONTH: "member-month",
-    FeeBasis.METER_MONTH: "meter-month",
-    FeeBasis.JOINING: "joining",
-    FeeBasis.ONCE: "once",
-}
-_BASES = {name: basis for basis, name in _NAMES.items()}
+_BASES: dict[Basis, FeeBasis] = {n: FeeBasis[n.upper().replace("-", "_")] for n in get_args(Basis)}
+_NAMES = {basis: name for name, basis in _BASES.items()}
 
 
 class Fees(NamedTuple):
@@ -60,7 +55,7 @@ def build_fee_table(settings: Settings) -> FeeTable:
     per_month, others = get_configured_fees(settings)
     monthly = [MemberFee("", "", FeeBasis.WHOLE_MONTH, _list_rates(per_month))] if per_month else []
     named = (
-        MemberFee(key, fee.text, _BASES[fee.per], _list_rates(fee.amount))
+        MemberFee(key, fee.text, _build_basis(fee), _list_rates(fee.amount))
         for key, fee in others.items()
     )
     return FeeTable([*monthly, *named])
@@ -81,8 +76,15 @@ def read_fee_table(table: FeeTable) -> Fees:
         if fee.basis == FeeBasis.WHOLE_MONTH:
             per_month = amounts
         else:
-            others[fee.key] = Fee(fee.text, _NAMES[fee.basis], amounts)
+            terms = fee.terms
+            conditions = terms.group, terms.role, bool(terms.is_outside_vat)
+            others[fee.key] = Fee(fee.text, _NAMES[terms.basis], amounts, *conditions)
     return Fees(per_month, others)
+
+
+def _build_basis(fee: Fee) -> FeeBasis | FeeTerms:
+    conditions = fee.group, fee.role, int(fee.outside_vat)
+    return FeeTerms(_BASES[fee.per], *conditions) if any(conditions) else _BASES[fee.per]
 
 
 def _list_rates(amount: float | dict[date, float]) -> list[FeeRate]:

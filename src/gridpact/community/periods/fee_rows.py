@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from gridpact.community.database.period_facts import FeeSchedule
 from gridpact.community.periods.billing import NO_VAT, Row, fee_rows
-from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
+from gridpact.community.tariffs.fees import charge_fees, charge_one_off, charge_whole_months
 from gridpact.community.tariffs.prices import get_fee_micro
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
 from gridpact.energy.tables.calendar import days_between
@@ -28,12 +28,16 @@ if TYPE_CHECKING:
 
 
 def list_charges(
-    member: Member, schedule: FeeSchedule, days: Sequence[date], billed: Collection[str]
+    member: Member,
+    schedule: FeeSchedule,
+    days: Sequence[date],
+    billed: Collection[str],
+    since: date | None = None,
 ) -> list[FeeCharge]:
     """Return a member's fees for a period's days, without the one-off fees that are `billed`."""
     return [
         *charge_whole_months(member, schedule.per_month, schedule.label, days),
-        *charge_fees(member, schedule.others, days, billed),
+        *charge_fees(member, schedule.others, days, billed, since),
     ]
 
 
@@ -52,17 +56,24 @@ def list_fee_differences(
     days: Sequence[date],
     billed: Sequence[BilledLine],
     get_vat: Callable[[date], Vat] = lambda _: NO_VAT,
+    *,
+    since: date | None = None,
+    billed_elsewhere: Collection[str] = (),
 ) -> list[Row]:
     """Return the rows that turn a period's `billed` fees into those that are due.
 
-    A one-off fee counts only if this period has billed it. Any other goes on the next invoice.
+    A fee that is billed late counts only if this period has billed it.
+
+    Args:
+        since: as for `charge_fees`.
+        billed_elsewhere: keys of the one-off fees that are billed for other periods.
     """
     keys = list_one_off_fees(billed)
-    one_off = {key: fee for key, fee in schedule.others.items() if key in keys}
+    late = {key for key, fee in schedule.others.items() if fee.is_billed_late}
     charges = [
-        *list_charges(member, schedule, days, schedule.others),
-        # A joining fee stays due if the day of joining moves to a later period.
-        *(charge for charge in charge_fees(member, one_off, [date.max], ()) if charge.one_off_fee),
+        *list_charges(member, schedule, days, {*keys, *late, *billed_elsewhere}, since),
+        # A billed fee stays due if its day, such as that of joining, moves to another period.
+        *(c for c in charge_one_off(member, schedule.others, days) if c.one_off_fee in keys),
     ]
     rows = fee_rows(charges, (days[0], days[-1]), get_vat)
     due = [
@@ -80,17 +91,25 @@ def subtract_fees(
         Row(
             line.adjustment.key if line.adjustment else line.what,
             *(-line.quantity_milli, line.price_micro, first_day, last_day, line.unit),
-            *(get_vat(taxed_on or first_day), line.one_off_fee),
+            NO_VAT if line.is_untaxed else get_vat(taxed_on or first_day),
+            line.one_off_fee,
+            is_untaxed_fee=line.is_untaxed_fee,
         )
         for line, first_day, last_day, *_, taxed_on in billed
     ]
     rows = [*reversals, *due]
-    if 2 * abs(sum(row.amount_nano for row in rows)) < NANO_PER_CENT:
+    if all(2 * abs(total_nano) < NANO_PER_CENT for total_nano in sum_fees(rows)):
         return []
     quantities: Counter[Row] = Counter()
     for row in rows:
         quantities[row._replace(quantity_milli=0)] += row.quantity_milli
     return [row._replace(quantity_milli=milli) for row, milli in quantities.items() if milli]
+
+
+def sum_fees(rows: Sequence[Row]) -> tuple[int, int]:
+    """Return the nano-units of the fees that follow the VAT status, and of those outside VAT."""
+    untaxed_nano = sum(row.amount_nano for row in rows if row.is_untaxed_fee)
+    return sum(row.amount_nano for row in rows) - untaxed_nano, untaxed_nano
 
 
 def divide_fee(
@@ -134,7 +153,7 @@ def infer_schedule(
         own = [
             item
             for item in lines
-            if item.line.one_off_fee == key
+            if f"{item.line.one_off_fee or ''}/".startswith(f"{key}/")
             or (
                 not item.line.one_off_fee
                 and fee.text in (item.line.what, item.line.what.rpartition(", ")[0])

@@ -16,7 +16,6 @@ from gridpact.community.periods.billing import Row, fee_rows
 from gridpact.community.periods.fee_rows import (
     list_charges,
     list_fee_differences,
-    list_one_off_fees,
     subtract_fees,
 )
 from gridpact.community.periods.vat_corrections import VatCorrections
@@ -39,6 +38,7 @@ class OfficeRows:
     def __init__(self, facts: BillingFacts) -> None:
         self.facts, self._settings = facts, facts.office.settings
         self._translator = Translator(self._settings.language, self._settings.country)
+        self._untaxed = Vat("O", 0, self._translator.render(UNTAXED))
         self._unfinished = facts.list_unfinished()
         self._list_days = cache(facts.list_days)
         self._vat = VatCorrections(facts)
@@ -46,11 +46,12 @@ class OfficeRows:
     def list_rows(self, series: Series, period: str) -> list[Row]:
         """Return the rows for a series' document of a period, which may be a replacement."""
         has_fees = series.kind == "invoice" and not series.issuer
-        return [
+        rows = (
             *(self._list_own_fees(series, period) if has_fees else ()),
             *self.list_adjustments(series, period),
             *self._repeat_recovered(series, period),
-        ]
+        )
+        return [row._replace(vat=self._untaxed) if row.is_untaxed_fee else row for row in rows]
 
     def list_adjustments(self, series: Series, period: str = "") -> list[Row]:
         """Return the corrections and manual rows for a period's document, or for any later one."""
@@ -79,8 +80,7 @@ class OfficeRows:
                 span = self._settings.days_of(row.period) if row.period else (None, None)
                 span = row.days or span
                 day = span[1] or (self._list_days(period)[-1] if period else None)
-                untaxed = Vat("O", 0, self._translator.render(UNTAXED))
-                vat = facts.get_vat(series, day) if row.has_vat and day else untaxed
+                vat = facts.get_vat(series, day) if row.has_vat and day else self._untaxed
                 is_energy = True if row.days else UNSET
                 adjustment = Adjustment(
                     "manual", str(row.id), row.period, not row.has_vat, is_energy
@@ -97,6 +97,8 @@ class OfficeRows:
             *(self.facts.get_billed_member(member, period), recorded.fees, self._list_days(period)),
             self._vat.split_fees(series, period, self.facts.select_fees(member, period)),
             partial(self.facts.get_vat, series),
+            since=self.facts.find_first_due_day(period),
+            billed_elsewhere=self.facts.list_billed_elsewhere(member, period),
         )
         return self._label(rows, period)
 
@@ -111,14 +113,13 @@ class OfficeRows:
             return [row._replace(quantity_milli=-row.quantity_milli) for row in rows]
         # Only a replacement has these: corrections of its fees on later invoices.
         corrections = list(facts.select_fees(member, period))
-        billed = list_one_off_fees(
-            item
-            for item in facts.lines.get(series, ())
-            if item.is_valid and item not in corrections
-        )
+        billed = facts.list_billed_elsewhere(member, period)
+        since = facts.find_first_due_day(period)
         charges = list_charges(
-            facts.get_billed_member(member, period), facts.get(period).fees, days, billed
+            facts.get_billed_member(member, period), facts.get(period).fees, days, billed, since
         )
+        # A fee that is billed late may have fallen due while another program billed.
+        charges = [c for c in charges if c.day >= since or self._settings.bills_day(c.day)]
         reversals = subtract_fees([], self._vat.split_fees(series, period, corrections), get_vat)
         return [
             *fee_rows(charges, self._settings.days_of(period), get_vat),
@@ -147,6 +148,7 @@ class OfficeRows:
                     *(line.what, line.quantity_milli, line.price_micro, first_day, last_day),
                     *(line.unit, vat, line.one_off_fee),
                     adjustment=mark,
+                    is_untaxed_fee=line.is_untaxed_fee,
                 )
 
     def _label(self, rows: list[Row], period: str) -> list[Row]:

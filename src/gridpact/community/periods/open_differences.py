@@ -11,7 +11,6 @@ from gridpact.community.member_types import key_of
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.periods.differences import Difference, compare_tariffs, list_differences
 from gridpact.community.periods.ended_holdings import clip_holdings
-from gridpact.community.periods.fee_rows import list_fee_differences
 from gridpact.community.tariffs.steps import convert_tariffs, replace_days
 from gridpact.energy.tables.calendar import LAST_DATE
 
@@ -112,15 +111,11 @@ def _select_left(
 
 def _changes_fees(facts: BillingFacts, period: str) -> bool:
     """Return whether the present fees would change a member's, which a moved date may not."""
-    days, schedules = facts.list_days(period), (facts.get(period), facts.get_present(period))
-    for member_id, person in facts.people.items():
-        billed = list(facts.select_fees(member_id, period))
+    old, new = facts.get(period).fees, facts.get_present(period).fees
+    return any(
+        facts.sum_missing_fees(member_id, period, member, old)
+        != facts.sum_missing_fees(member_id, period, member, new)
+        for member_id, person in facts.people.items()
         # A fee may matter only for a new holder whose handover is part of the same question.
-        for member in (facts.get_billed_member(member_id, period), person.member):
-            old, new = (
-                sum(row.amount_nano for row in list_fee_differences(member, s.fees, days, billed))
-                for s in schedules
-            )
-            if old != new:
-                return True
-    return False
+        for member in (facts.get_billed_member(member_id, period), person.member)
+    )

@@ -39,10 +39,14 @@ class BilledLine(NamedTuple):
     """The day whose VAT a fee for a whole month has, if the VAT changes within that month."""
 
     @property
+    def billed_period(self) -> str:
+        """The period that the line corrects, or else that of its document."""
+        return self.line.adjustment.period if self.line.adjustment else self.period
+
+    @property
     def is_taxed_as_sale(self) -> bool:
         """Whether the seller's status has decided the VAT, unlike that of a gift or of damages."""
-        adjustment = self.line.adjustment
-        return bool(self.line.price_micro) and not (adjustment and adjustment.is_untaxed)
+        return bool(self.line.price_micro) and not self.line.is_untaxed
 
 
 class VatSpan(NamedTuple):

@@ -87,7 +87,7 @@ class VatCorrections:
         is_corrected = "" in facts.get(period).corrected_sellers
         for item in fees:
             spans = [span for span in facts.list_vat_spans(series, period) if span.overlaps(item)]
-            if len(spans) < 2:
+            if len(spans) < 2 or item.line.is_untaxed:
                 parts.append(item)
             elif is_corrected:
                 parts += _split_fee(item, self._amounts.divide_fee(series, period, item), spans)

@@ -1,4 +1,4 @@
-"""The question about a one-off fee whose date was moved after it had been billed."""
+"""The questions about fees: a billed one-off fee with a new date, and groups that do not match."""
 
 from __future__ import annotations
 
@@ -11,12 +11,14 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.agreed_fees import get_billed_fees
 from gridpact.community.periods.series import Series
 from gridpact.community.question_types import Question
-from gridpact.community.tariffs.fees import charge_fees
-from gridpact.core.text.translation import Message, Plain
+from gridpact.community.readings.day_prices import first_unbilled_day
+from gridpact.community.tariffs.fees import charge_one_off
+from gridpact.core.text.translation import Message, Plain, join_messages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
+    from gridpact.community.member_types import Member
     from gridpact.community.office import Office
     from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.tariffs.fees import Fee
@@ -49,11 +51,40 @@ def ask_about_fees(office: Office) -> Iterator[Question]:
         yield Question(f"fee:{key}", finding, day.isoformat(), first_day=day)
 
 
+def ask_about_groups(office: Office, members: Sequence[Member]) -> Iterator[Question]:
+    """Yield a question for each group that no fee names, and each fee whose group is empty."""
+    fees, unbilled = office.settings.fees, first_unbilled_day(office)
+    named = {fee.group for fee in fees.values()}
+    first_days: dict[str, date] = {}
+    for member in (member for member in members if member.group_steps and not member.is_own):
+        for day in (unbilled, *(day for day, _ in member.group_steps if day > unbilled)):
+            if (name := member.get_group(day)) and any(h.last_day >= day for h in member.holdings):
+                first_days[name] = min(day, first_days.get(name, day))
+    for name in sorted(first_days.keys() - named):
+        text = Message("No fee names the fee group “{group}”.", group=name)
+        if "" in named or office.settings.prices.fee_per_month:
+            common = Message("All members pay the fees that name no group, whatever theirs is.")
+            text = join_messages(" ", text, common)
+        finding = Finding("group_without_fee", Level.CONFIRM, text)
+        yield Question(f"group:{name}", finding, first_day=first_days[name])
+    for key, fee in fees.items() if members else ():
+        last_day = max(fee.amount)
+        has_ended = last_day < unbilled and (fee.per == "once" or not fee.amount[last_day])
+        if fee.group and fee.group not in first_days and not has_ended:
+            text = Message(
+                "Nobody pays the fee “{fee}”, because no member has the fee group “{group}”.",
+                fee=fee.text,
+                group=fee.group,
+            )
+            finding = Finding("fee_without_members", Level.CONFIRM, text)
+            yield Question(f"fee-group:{key}", finding, fee.group, first_day=min(fee.amount))
+
+
 def _list_other_days(facts: BillingFacts, key: str, fee: Fee) -> set[date]:
     """Return the other days for which a fee is billed to members who take part on its day."""
     days: set[date] = set()
     for member, person in facts.people.items():
-        if any(charge_fees(person.member, {key: fee}, [date.max], ())):
+        if any(charge_one_off(person.member, {key: fee})):
             billed_milli = Counter[date]()
             for item in facts.lines.get(Series(member, "invoice"), ()):
                 if item.is_valid and item.line.one_off_fee == key:

@@ -10,9 +10,10 @@ from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.terms import split_by_price
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.agreed_fees import get_billed_fees
+from gridpact.community.periods.billing import NO_VAT
 from gridpact.community.settings import get_status_on
-from gridpact.community.tariffs.fees import charge_fees
-from gridpact.community.tariffs.prices import get_fee_micro, get_price
+from gridpact.community.tariffs.fees import charge_one_off
+from gridpact.community.tariffs.prices import GRID_KEYS, get_fee_micro, get_grid_price, get_price
 from gridpact.community.tariffs.steps import convert_tariffs
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from gridpact.community.views.snapshot import Snapshot
 
 _PAY, _GET = Message("You pay for shared energy"), Message("You get for shared energy")
+_GRID_LABELS = Message("You pay for energy from the grid"), Message("You get for your surplus")
 
 
 class Item(NamedTuple):
@@ -32,7 +34,7 @@ class Item(NamedTuple):
 
     label: Message | str
     per: str = "kwh"
-    """`kwh`, `member-month`, `meter-month` or `once`."""
+    """`kwh`, `once`, or the `per` of a recurring fee."""
     detail: str = ""
     """The metering point, if the member has several; or the contract."""
     hours: TimePrice | None = None
@@ -71,9 +73,12 @@ def list_member_prices(snapshot: Snapshot, person: Person, today: date) -> list[
             if not line.steps or line.steps[-1][1] != price:
                 line.steps.append((day, price))
     one_off = [
-        PriceLine(Item(fee.text, "once"), [(fee.day, prices.sell(fee.price_micro, fee.day))])
-        for fee in charge_fees(person.member, prices.fees.others, [date.max], ())
-        if fee.one_off_fee and fee.price_micro and fee.day >= today
+        PriceLine(
+            Item(fee.text, "once"),
+            [(fee.day, prices.sell(fee.price_micro, fee.day, is_untaxed=fee.is_untaxed))],
+        )
+        for fee in charge_one_off(person.member, prices.fees.others)
+        if fee.price_micro and fee.day >= today
     ]
     return [*sorted(lines.values(), key=lambda line: line.item.per != "kwh"), *one_off]
 
@@ -98,6 +103,7 @@ class _MemberPrices:
             *(self.fees.per_month, settings.vat, *settings.tariffs.values()),
             *(fee.amount for fee in self.fees.others.values()),
             *(steps for price in timed for steps in (price.shared, price.delivered)),
+            *(getattr(table, key) for table in (common, *timed) for key in GRID_KEYS),
             *(status.rates for status in settings.general_profile.vat.values()),
         ):
             yield from dated if isinstance(dated, dict) else ()
@@ -105,6 +111,7 @@ class _MemberPrices:
         parties = {party for item in self._contracts for party in (item.seller, item.buyer)}
         for party in {self._person.id, *parties} & self._people.keys():
             yield from (day for day, _ in self._people[party].member.vat_steps)
+        yield from (day for day, _ in self._member.group_steps)
         for holding in self._member.holdings:
             yield holding.first_day
             ends.append(holding.last_day)
@@ -123,17 +130,21 @@ class _MemberPrices:
             yield from self._list_contract_prices(day)
         elif self._settings.has_own_prices(day):
             yield from self._list_shared_prices(holdings, day)
+            yield from self._list_grid_prices(holdings, day)
         else:
             yield from self._list_market_limits(holdings, day)
         if micro := get_fee_micro(self.fees.per_month, day):
             yield ("fee",), Item(self._mode.fee_label, "member-month"), self.sell(micro, day)
         for key, fee in self.fees.others.items():
             micro = get_fee_micro(fee.amount, day)
-            if micro and fee.per in {"member-month", "meter-month"}:
-                yield ("fee", key), Item(fee.text, fee.per), self.sell(micro, day)
+            if micro and fee.cycle not in ("joining", "once") and fee.is_for(self._member, day):
+                price = self.sell(micro, day, is_untaxed=fee.outside_vat)
+                yield ("fee", key), Item(fee.text, fee.per), price
 
-    def sell(self, net_micro: int, day: date) -> Price:
+    def sell(self, net_micro: int, day: date, *, is_untaxed: bool = False) -> Price:
         """Return a price at which the community sells to the member."""
+        if is_untaxed:
+            return Price(net_micro, NO_VAT)
         return self._tax(net_micro, self._settings.vat, self._member.vat_timeline, day)
 
     def _buy(self, net_micro: int, day: date) -> Price:
@@ -168,6 +179,18 @@ class _MemberPrices:
                     if min(timed.shared) <= day <= timed.last_day:
                         price = get_price(getattr(timed, name), day)
                         yield (side, point, key), Item(label, "kwh", point, timed), tax(price, day)
+
+    def _list_grid_prices(self, holdings: list[Holding], day: date) -> Iterator[_Entry]:
+        tables = self._settings.time_of_day.items()
+        timed = {key: own for key, own in tables if min(own.shared) <= day <= own.last_day}
+        sides = zip(
+            GRID_KEYS, _GRID_LABELS, ("takes", "gives"), (self.sell, self._buy), strict=True
+        )
+        for name, label, side, tax in sides:
+            for key in ("", *timed) if any(getattr(own, side) for own in holdings) else ():
+                table = timed.get(key)
+                if price := get_grid_price(getattr(table or self._settings.prices, name), day):
+                    yield (name, key), Item(label, hours=table), tax(price, day)
 
     def _list_market_limits(self, holdings: list[Holding], day: date) -> Iterator[_Entry]:
         limits = self._settings.prices.get_comparison(day)

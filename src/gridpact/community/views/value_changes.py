@@ -6,11 +6,21 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gridpact.community.database.period_facts import FEES, MEMBER, PRICES, TARIFF, FeeSchedule
+from gridpact.community.database.period_facts import (
+    FEES,
+    GROUP,
+    MEMBER,
+    PRICES,
+    TARIFF,
+    FeeSchedule,
+)
+from gridpact.community.membership.timeline import GRID_SUBJECTS
 from gridpact.community.tariffs.prices import get_fee_micro
+from gridpact.core.model import LineKind
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import DayRange, Message, Money, join_messages
 from gridpact.core.units import MICRO_PER_CENT, MICRO_PER_CURRENCY, NANO_PER_CENT
+from gridpact.markets.sharing.days.pricing import GRID_KINDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -22,6 +32,11 @@ if TYPE_CHECKING:
     from gridpact.core.text.translation import Parameter
 
 _WINDOW = "time_of_day"
+_PRICE_KEYS = {
+    LineKind.PURCHASE: ("shared", Message("Price for consumers")),
+    LineKind.SALE: ("delivered", Message("Price for producers")),
+    **dict(zip(GRID_KINDS, GRID_SUBJECTS.items(), strict=True)),
+}
 
 
 class Value(NamedTuple):
@@ -125,6 +140,9 @@ def _split(
         name = item.fact.removeprefix(TARIFF)
         billed, present = (describe_price(price, settings.currency) for price in sides)
         yield ("tariffs", name), Message("Tariff “{name}”", name=name), billed, present
+    elif item.fact.startswith(GROUP):
+        billed, present = (Value(name or Message("no group")) for name in sides)
+        yield (item.fact,), item.subject, billed, present
     elif item.fact.startswith(MEMBER):
         none = Message("no metering point")
         billed, present = (Value(none if points == "-" else points) for points in sides)
@@ -134,16 +152,30 @@ def _split(
 
 
 def _split_prices(settings: Settings, day: date, old: DayPrices, new: DayPrices) -> Iterator[_Pair]:
-    for name, subject in (
-        ("shared", Message("Price for consumers")),
-        ("delivered", Message("Price for producers")),
-    ):
-        billed, present = (describe_price(getattr(p, name), settings.currency) for p in (old, new))
-        yield (PRICES, name), subject, billed, present
+    def get_label(name: str) -> str:
+        return settings.time_of_day[name].label if name in settings.time_of_day else name
+
+    for kind, (key, subject) in _PRICE_KEYS.items():
+        rates = old.get_rate(kind), new.get_rate(kind)
+        billed, present = (describe_price(r.price_micro_per_kwh, settings.currency) for r in rates)
+        yield (PRICES, key), subject, billed, present
+        # One text has both prices of shared energy in a window, with its hours.
+        names = {w.name for rate in rates for w in rate.windows} if key in GRID_SUBJECTS else ()
+        for name in sorted(names):
+            own = ({w.name: w.price_micro_per_kwh for w in rate.windows} for rate in rates)
+            billed, present = (
+                Value(describe_price(p.get(name), settings.currency).text) for p in own
+            )
+            label = Message("{price} in “{name}”", price=subject, name=get_label(name))
+            yield (_WINDOW, f"{name}.{key}"), label, billed, present
     for name in sorted({w.name for p in (old, new) if p.timed for w in p.timed.windows}):
-        label = settings.time_of_day[name].label if name in settings.time_of_day else name
         billed, present = (_describe_window(settings, day, prices, name) for prices in (old, new))
-        yield (_WINDOW, name), Message("Time window “{name}”", name=label), billed, present
+        yield (
+            (_WINDOW, name),
+            Message("Time window “{name}”", name=get_label(name)),
+            billed,
+            present,
+        )
 
 
 def _describe_window(settings: Settings, day: date, prices: DayPrices, name: str) -> Value:

@@ -8,6 +8,7 @@ from gridpact.core.codec import CodecError, decode
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import ENVELOPE_VERSION, Envelope, Transaction, signing_digest
+from gridpact.ledger.policy.office import FEE_TERMS_SINCE, DeclareFees, ProposePolicy
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, SetDayTariff
 
@@ -44,9 +45,18 @@ def read_envelope(
     has_negative_retail = type(body) is SetDayTariff and body.tariff.retail_micro_per_kwh < 0
     if has_negative_retail and version < NEGATIVE_RETAIL_SINCE:
         return Verdict.MALFORMED_BODY
+    if version < FEE_TERMS_SINCE and _has_fee_terms(body):
+        return Verdict.MALFORMED_BODY
     if len(envelope.payload_hash) != (0 if rule.payload is None else 32):
         return Verdict.PAYLOAD_MISMATCH
     return Transaction(raw, envelope, sha256(raw).digest(), body, signing_digest(genesis_hash, raw))
+
+
+def _has_fee_terms(body: object) -> bool:
+    """Return whether a body has fees that a release with rules 7 would fail to decode."""
+    if type(body) is ProposePolicy:
+        return any(table.needs_rules_8 for table in body.changes.values.fees)
+    return type(body) is DeclareFees and body.table.needs_rules_8
 
 
 def verify_payload_hash(transaction: Transaction, sealed: bytes, rules: Rules) -> Verdict:

@@ -69,11 +69,13 @@ def list_fee_problems(table: FeeTable) -> Iterator[str]:
                 yield "the fee for whole months has neither a key nor a text"
             if days == [""]:
                 continue
+        elif fee.terms.basis == FeeBasis.WHOLE_MONTH:
+            yield "the fee for whole months has no conditions"
         elif not (fee.key and fee.text.strip()):
             yield f"the fee {fee.key!r} needs a key and a text"
         if not all(map(is_billing_day, days)) or days != sorted(set(days)):
             yield f"the rates of the fee {fee.key!r} need dates from 1970 on, in ascending order"
-        if fee.basis == FeeBasis.ONCE and len(days) > 1:
+        if fee.terms.basis == FeeBasis.ONCE and len(days) > 1:
             yield f"the one-off fee {fee.key!r} can have only one date"
 
 
@@ -86,7 +88,7 @@ def may_declare_fees(genesis: Genesis, state: StateReader, table: FeeTable) -> b
     """
     total_micro = sum(
         max(rate.amount_micro for rate in fee.rates)
-        * (FEE_POINTS_MAX if fee.basis == FeeBasis.METER_MONTH else 1)
+        * (FEE_POINTS_MAX if fee.terms.basis.is_per_point else 1)
         for fee in table.fees
     )
     return (

@@ -8,18 +8,19 @@ from __future__ import annotations
 
 from datetime import date
 from enum import IntEnum
-from typing import Annotated, NamedTuple
+from typing import Annotated, Literal, NamedTuple
 
 from msgspec import Meta
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
-from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT, floor_divide
 from gridpact.ledger.policy.allowances import AllowanceTerms
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import StateReader
 
 POLICY, POLICY_PROPOSALS, TAKEOVERS = "policy", "policy-proposals", "takeovers"
+FEE_TERMS_SINCE = 8
 DEFAULT_LIMIT_NANO = 250 * 100 * NANO_PER_CENT
 """Limit on a member's other bookings per period, until the validators decide on one."""
 FOUNDING_FEES_MAX_MICRO = 250 * MICRO_PER_CURRENCY
@@ -40,6 +41,36 @@ class FeeBasis(IntEnum):
     """Each metering point and month. Like MEMBER_MONTH, it is charged by the day."""
     JOINING = 3
     ONCE = 4
+    # Rules 8 have added the following ones.
+    MEMBER_QUARTER = 5
+    METER_QUARTER = 6
+    MEMBER_YEAR = 7
+    METER_YEAR = 8
+    """Like the three before it, it is due in full for each calendar quarter or year."""
+    METER_JOINING = 9
+
+    @property
+    def is_per_point(self) -> bool:
+        """Whether each metering point pays the fee."""
+        return self.name.startswith("METER_")
+
+
+_MONTHS = {
+    **dict.fromkeys((FeeBasis.WHOLE_MONTH, FeeBasis.MEMBER_MONTH, FeeBasis.METER_MONTH), 1),
+    **dict.fromkeys((FeeBasis.MEMBER_QUARTER, FeeBasis.METER_QUARTER), 3),
+    **dict.fromkeys((FeeBasis.MEMBER_YEAR, FeeBasis.METER_YEAR), 12),
+}
+"""The months after which each recurring fee is due again."""
+
+
+class FeeTerms(Wire, frozen=True):
+    """The basis of a fee with its conditions, under rules 8. Only the office applies these."""
+
+    basis: FeeBasis
+    group: _Label
+    """The group whose members pay it; empty for all members."""
+    role: Literal["", "consumer", "producer"]
+    is_outside_vat: Annotated[int, Meta(ge=0, le=1)]
 
 
 class FeeRate(Wire, frozen=True):
@@ -52,20 +83,31 @@ class FeeRate(Wire, frozen=True):
 
 
 class MemberFee(Wire, frozen=True):
-    """A fee that every member pays. It is zero before its first rate."""
+    """A fee that members pay. It is zero before its first rate."""
 
     key: _Label
     """Name in the office's settings. It is empty for the WHOLE_MONTH fee, and so is `text`."""
     text: _Label
-    basis: FeeBasis
+    basis: FeeBasis | FeeTerms
+    """A fee without conditions has a plain basis, and so the same bytes as under rules 7."""
     rates: Annotated[list[FeeRate], Meta(min_length=1)]
     """Rates in chronological order."""
+
+    @property
+    def terms(self) -> FeeTerms:
+        """The basis with its conditions, if any."""
+        return self.basis if isinstance(self.basis, FeeTerms) else FeeTerms(self.basis, "", "", 0)
 
 
 class FeeTable(Wire, frozen=True):
     """All fees of a community, past and future, in the order in which invoices list them."""
 
     fees: list[MemberFee]
+
+    @property
+    def needs_rules_8(self) -> bool:
+        """Whether a fee has a basis or conditions that rules 7 cannot decode."""
+        return any(isinstance(f.basis, FeeTerms) or f.basis > FeeBasis.ONCE for f in self.fees)
 
 
 class Deputy(Wire, frozen=True):
@@ -202,18 +244,20 @@ def compute_fee_bound(
 ) -> FeeBound:
     """Return the most that a member with `points` metering points can owe for some days.
 
-    Each calendar month that the days touch counts in full, at the highest rate of those days.
+    Each calendar month, quarter or year that the days touch counts in full, at the highest rate of
+    those days. The ledger knows no member's group, so the fees of all groups count.
     """
     recurring = one_off = 0
     first, last = first_day.isoformat(), last_day.isoformat()
-    months = 12 * (last_day.year - first_day.year) + last_day.month - first_day.month + 1
+    first_month, last_month = (12 * day.year + day.month - 1 for day in (first_day, last_day))
     for fee in table.fees if table else ():
         earlier = [rate.amount_micro for rate in fee.rates if rate.first_day <= first]
         within = [rate.amount_micro for rate in fee.rates if first < rate.first_day <= last]
-        if fee.basis in (FeeBasis.JOINING, FeeBasis.ONCE):
-            # The member may have joined at an earlier rate, and not have been invoiced since.
-            one_off += max([*earlier, *within], default=0)
-        else:
-            units = months * (points if fee.basis == FeeBasis.METER_MONTH else 1)
+        units = points if fee.terms.basis.is_per_point else 1
+        if months := _MONTHS.get(fee.terms.basis):
+            units *= floor_divide(last_month, months) - floor_divide(first_month, months) + 1
             recurring += units * max([*earlier[-1:], *within], default=0)
+        else:
+            # The member may have joined at an earlier rate, and not have been invoiced since.
+            one_off += units * max([*earlier, *within], default=0)
     return FeeBound(recurring, one_off)

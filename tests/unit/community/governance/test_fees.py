@@ -104,6 +104,25 @@ def test_an_edit_is_billed_only_once_its_proposal_is_enacted(tmp_path):
     assert billed == {9_000_000, 20_000_000}
 
 
+def test_a_yearly_fee_for_producers_waits_for_rules_8(tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.community.actions.founding.RULES_VERSION", 7)
+    folder = prepare(tmp_path, 0)
+    dues = {"text": "Dues", "per": "member-year", "amount": {DAY: 240}, "role": "producer"}
+    configure(folder, {("fees", "dues", key): value for key, value in dues.items()})
+    assert list_stops(ClosePeriod(PERIOD), folder) == ["fees_not_recorded"]
+    assert "--rules 8" in call("proposal", "new", folder, "--fees").err
+    run("proposal", "new", folder, "--rules", 8)
+    approve_by_partners(folder, 1)
+    configure(folder, {("fees", "dues", "amount"): {DAY: 300}})  # This is above the limit.
+    assert "only for producers" in " ".join(run("proposal", "new", folder, "--fees").split())
+    approve_by_partners(folder, 2)
+    configure(folder, {("fees", "dues", "role"): None})
+    assert preview(folder) == ({300_000_000}, {"fees_not_agreed": "confirm"})
+    run("community", "close", folder, PERIOD)
+    documents = [item for *_, item in issued_documents(Office.open(folder))]
+    assert [line.net_cents for item in documents for line in item.lines if line.is_fee] == [30000]
+
+
 def test_a_network_from_rules_6_records_its_fees_by_proposal(tmp_path, monkeypatch):
     monkeypatch.setattr("gridpact.community.actions.founding.RULES_VERSION", 6)
     folder = prepare(tmp_path, 2)

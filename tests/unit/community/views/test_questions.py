@@ -133,10 +133,10 @@ def test_an_answer_covers_only_the_values_that_were_seen(office):
 @pytest.mark.parametrize(
     ("column", "ada", "sun", "is_asked"),
     [
-        ("Mitgliedstarif", "", "Beitrag", True),
-        ("Beitragsgruppe", "voll", "ermäßigt", True),
+        ("Mitgliedsart", "", "Beitrag", True),
+        ("Beitragsklasse", "voll", "ermäßigt", True),
         ("Membership type", "full", "honorary", True),
-        ("Fee group", "A", "B", True),
+        ("Fee class", "A", "B", True),
         ("Leaving date", "30.11.2026", "", True),
         ("Mitgliedsbeitrag", "20", "20", False),
         ("Beitrag bezahlt am", "01.02.2026", "", False),

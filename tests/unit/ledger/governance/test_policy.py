@@ -20,6 +20,8 @@ from tests.support.ledger_harness import OPERATOR, Bench, decided_by, engine_of
 from tests.support.lifecycle_cases import apply
 
 from gridpact.core.model import Verdict
+from gridpact.ledger.app.decoder import read_envelope
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.handlers import RECENT_MAX
 from gridpact.ledger.governance.types import NO_CHANGES, KeyChange, ProposalStatus, list_proposals
 from gridpact.ledger.policy.office import (
@@ -29,6 +31,7 @@ from gridpact.ledger.policy.office import (
     FeeBasis,
     FeeRate,
     FeeTable,
+    FeeTerms,
     MemberFee,
     compute_fee_bound,
     get_deputy,
@@ -65,6 +68,44 @@ def test_a_policy_shares_numbers_and_threshold_with_other_proposals():
     bench.accept(enact(bench, "d", 2, NO_CHANGES))
     adopt_policy(bench, fees=FEES)
     assert (get_limit_nano(read(bench)), get_fees(read(bench))) == (0, FEES)
+
+
+@pytest.mark.parametrize("basis", [FeeBasis.MEMBER_YEAR, FeeTerms(FeeBasis.ONCE, "Full", "", 1)])
+def test_the_fees_of_rules_8_are_undecodable_under_rules_7(basis):
+    table = FeeTable([MemberFee("dues", "Dues", basis, [FeeRate("2026-01-01", 30)])])
+    old, new = found(7), found(8)
+    declaration = old.write(OPERATOR, Kind.DECLARE_FEES, DeclareFees(table))
+    for raw, _ in (declaration, propose_policy(old, "a", fees=table)):
+        assert read_envelope(raw, rules_of(old.genesis), 7, b"") == Verdict.MALFORMED_BODY
+    assert declare(new, table) == [Verdict.ACCEPTED]
+    assert get_fees(read(new)) == table
+
+
+@pytest.mark.parametrize(
+    ("basis", "amount_micro", "verdict"),
+    [
+        (FeeTerms(FeeBasis.WHOLE_MONTH, "Full", "", 0), 1, Verdict.FEES_WRONG),
+        (FeeTerms(FeeBasis.METER_JOINING, "Full", "", 0), 13_000_000, Verdict.PROPOSAL_REQUIRED),
+    ],
+)
+def test_conditions_do_not_bypass_the_checks_of_a_basis(basis, amount_micro, verdict):
+    fee = MemberFee("dues", "Dues", basis, [FeeRate("2026-01-01", amount_micro)])
+    assert declare(found(8), FeeTable([fee])) == [verdict]
+
+
+@pytest.mark.parametrize(
+    ("basis", "bound"),
+    [
+        (FeeBasis.MEMBER_QUARTER, (30, 0)),
+        (FeeBasis.METER_QUARTER, (90, 0)),
+        (FeeTerms(FeeBasis.MEMBER_YEAR, "Full", "producer", 1), (20, 0)),
+        (FeeBasis.METER_YEAR, (60, 0)),
+        (FeeBasis.METER_JOINING, (0, 30)),
+    ],
+)
+def test_the_bound_counts_each_quarter_and_year_that_the_days_touch(basis, bound):
+    table = FeeTable([MemberFee("dues", "Dues", basis, [FeeRate("2026-01-01", 10)])])
+    assert compute_fee_bound(table, date(2026, 12, 31), date(2027, 4, 1), 3) == bound
 
 
 def test_enacted_fees_supersede_only_other_fees():

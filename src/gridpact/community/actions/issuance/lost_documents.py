@@ -152,6 +152,7 @@ def _copy_marks(own: Line, line: Line) -> Line:
         line,
         vat=own.vat if is_same_vat else line.vat,
         one_off_fee=own.one_off_fee,
+        is_untaxed_fee=own.is_untaxed_fee,
         adjustment=own.adjustment,
         is_outside_scope=own.is_outside_scope if is_same_vat else UNSET,
     )

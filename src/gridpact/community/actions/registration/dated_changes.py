@@ -1,4 +1,4 @@
-"""The first days of an edited member's VAT status, tariffs and own prices."""
+"""The first days of an edited member's VAT status, fee group, tariffs and own prices."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.member_types import key_of
 from gridpact.community.membership.cells import parse_day
-from gridpact.community.membership.fields import PRICE_FROM, VAT_FROM
+from gridpact.community.membership.fields import GROUP_FROM, PRICE_FROM, VAT_FROM
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
@@ -33,6 +33,10 @@ def date_changes(stored: Member, edited: Member, rows: Sequence[Holding], fields
         steps = stored.vat_steps or [(FIRST_DATE, stored.vat)]
         earlier = {day: status for day, status in steps if day < first_day}
         edited = edited.with_vat_timeline(earlier | {first_day: edited.vat})
+    if isinstance(group := edited.group_timeline, str) and group != stored.group_timeline:
+        first_day = _read_first_day(fields, GROUP_FROM)
+        earlier = {day: name for day, name in stored.group_steps if day < first_day}
+        edited = edited.with_groups(earlier | {first_day: group})
     holdings: list[Holding] = []
     for index, row in enumerate(rows):
         if not row.takes_part:

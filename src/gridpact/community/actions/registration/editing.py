@@ -66,6 +66,7 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
         raise InputError([Problem("name", text)])
     # A table's plain status keeps the stored dates, but a form shows them and can remove them.
     member = person.member.with_vat_timeline(entry.member.vat_timeline)
+    member = replace(member, group_steps=entry.member.group_steps)
     person = people[position] = msgspec.structs.replace(person, member=member)
     if old and any(holding.point == old.name for holding in old.points):
         person = people[position] = _keep_point_name(person, old.name)

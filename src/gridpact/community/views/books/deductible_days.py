@@ -114,7 +114,7 @@ class DeductibleDays:
             billed: dict[str, set[str]] = defaultdict(set)
             for _, member, document in issued:
                 for line in document.lines:
-                    if line.adjustment and line.adjustment.is_untaxed:
+                    if line.is_untaxed:
                         continue
                     owner = self.find_period(document, line)
                     is_taxed = line.vat.category in TAXED

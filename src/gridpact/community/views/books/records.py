@@ -160,9 +160,7 @@ def separate_untaxed(document: Document) -> Document:
     Beside taxed rows, EN 16931 makes the document itself call them exempt.
     """
     lines = tuple(
-        replace(line, vat=Vat("O"))
-        if line.adjustment and line.adjustment.is_untaxed
-        else line.restore_category()
+        replace(line, vat=Vat("O")) if line.is_untaxed else line.restore_category()
         for line in document.lines
     )
     return document if lines == document.lines else replace(document, lines=lines)

@@ -20,7 +20,7 @@ from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.creation import create
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
-from gridpact.community.ledger_days import settled_day, settled_windows
+from gridpact.community.ledger_days import settled_day, settled_grid_prices, settled_windows
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, Settings, example
 from gridpact.community.trading.terms import KEYS, format_terms
@@ -226,6 +226,16 @@ def test_fees_are_added_changed_and_removed(own, office):
     assert not Office.open(own).settings.fees
 
 
+def test_the_terms_of_a_fee_are_fixed_once_it_reaches_invoiced_days(own, office):
+    terms = {"per": "meter-year", "role": "producer", "group": "Full", "outside_vat": "on"}
+    save(office, "/prices/fees", text="Dues", amount="30", since="2026-11-01", **terms)
+    (key,) = Office.open(own).settings.fees
+    save(office, f"/prices/fees?name={key}", amount="40", since="2027-01-01", role="", group="")
+    fee = Office.open(own).settings.fees[key]
+    assert {name: getattr(fee, name) for name in terms} == terms | {"outside_vat": True}
+    assert fee.amount[JANUARY] == 40
+
+
 def test_a_fee_for_invoiced_days_is_asked_about_until_it_is_removed(own, office):
     page = save(office, "/prices/fees", text="Meter", amount="1", since="2026-11-01")
     assert (page.url.path, list_open_facts(own)) == (CORRECTIONS, ["fees"])
@@ -253,6 +263,15 @@ def test_a_time_window_reprices_unbilled_days(own, office):
     assert list(read_errors(page)) == ["last_day"]
     page = save(office, f"/prices/time_of_day?name={key}", weekdays=[])
     assert list(read_errors(page)) == ["weekdays"]
+
+
+def test_a_grid_price_begins_on_its_day_and_an_empty_field_ends_it(own, office):
+    save(office, "/prices", grid_import="32,5", since="2026-12-01")
+    save(office, "/prices", grid_import="", since="2027-01-01")
+    saved = Office.open(own)
+    assert (saved.settings.prices.grid_import[JANUARY], list_open_facts(own)) == (0, [])
+    assert settled_grid_prices(saved, NOVEMBER) is None
+    assert settled_grid_prices(saved, DECEMBER).price_micro_per_kwh == 325_000
 
 
 def test_a_tariff_is_entered_like_the_common_price(own, office):

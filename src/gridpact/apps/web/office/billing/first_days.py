@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.apps.web.office.members.labels import VAT_STATUSES
 from gridpact.apps.web.office.settings.community_fields import OWN_VAT_STATUSES
 from gridpact.community.actions.types import compute_digest
-from gridpact.community.database.period_facts import FEES, MEMBER, VAT
+from gridpact.community.database.period_facts import FEES, GROUP, MEMBER, PRICES, VAT
 from gridpact.community.membership.timeline import OWN_PRICES
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.tariffs.prices import get_fee_micro, micro_per_kwh
@@ -58,11 +58,14 @@ def _describe_steps(fact: str, steps: Steps, currency: str) -> Message:
     def describe(day: date, value: float | str | None) -> Parameter:
         if fact.startswith(MEMBER):  # This is an own price or a tariff's name, as people write it.
             return str(value) if value else describe_price(None, currency).text
+        if fact.startswith(GROUP):
+            return str(value) if value else Message("no group")
         if isinstance(value, str):
             return (OWN_VAT_STATUSES if fact == VAT else VAT_STATUSES).get(value, value)
         if fact == FEES:
             return describe_fee(get_fee_micro(value or 0, day), currency).text
-        return describe_price(None if value is None else micro_per_kwh(value), currency).text
+        is_common = value is None and fact != PRICES  # A missing grid price is written as 0.
+        return describe_price(None if is_common else micro_per_kwh(value or 0), currency).text
 
     first, *later = (next(run) for _, run in groupby(steps, lambda step: step[1]))
     dated = (Message("{status} from {day}", status=describe(*step), day=step[0]) for step in later)

@@ -21,6 +21,7 @@ from gridpact.community.actions.types import Action, ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import Application
 from gridpact.community.membership.fields import (
+    GROUP_FROM,
     LABELS,
     MEMBER_LABELS,
     POINT_LABELS,
@@ -68,7 +69,7 @@ def render_form(request: WebRequest, use: MemberForm, form: Form) -> Response[st
     points = range(count_points(form.values))
     if use.stored_points:
         first_day = first_unbilled_day(office)
-        for name in (VAT_FROM, *(f"{PRICE_FROM}-{index}" for index in range(use.stored_points))):
+        for name in _list_first_days(use.stored_points):
             form.values.setdefault(name, str(first_day) if first_day > FIRST_DATE else "")
     filled = (name for name, text in form.values.items() if text not in {"", "100"})
     opened = {*(name for name in filled if not name.startswith(PRICE_FROM)), *form.errors}
@@ -147,6 +148,10 @@ def _list_vat_statuses(office: Office, stored: str) -> list[str]:
     return list(dict.fromkeys(filter(None, ("private", *statuses, stored))))
 
 
+def _list_first_days(stored_points: int) -> list[str]:
+    return [VAT_FROM, GROUP_FROM, *(f"{PRICE_FROM}-{index}" for index in range(stored_points))]
+
+
 def _add_point(form: Form) -> None:
     index = count_points(form.values)
     form.values |= {f"{key}-{index}": text for key, text in NEW_POINT.items()}
@@ -165,8 +170,7 @@ def _read_fields(form: Form, stored_points: int, *, needs_points: bool) -> dict[
     ]
     points = {f"{key}-{index}": text for index, row in enumerate(kept) for key, text in row.items()}
     form.values |= points
-    first_days = VAT_FROM, *(f"{PRICE_FROM}-{index}" for index in range(stored_points))
     return {
         name: form.read_text(name, required=needs_points and name.startswith("point-"))
-        for name in (*MEMBER_LABELS, *SITE_LABELS, *points, *first_days)
+        for name in (*MEMBER_LABELS, *SITE_LABELS, *points, *_list_first_days(stored_points))
     }

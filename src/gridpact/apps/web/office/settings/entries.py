@@ -44,6 +44,7 @@ from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 FEES, TARIFFS, TIME_PRICES = "fees", "tariffs", "time_of_day"
+_FEE_TERMS = {"per", "role", "group", "outside_vat"}
 
 
 class EntryTable(NamedTuple):
@@ -99,7 +100,14 @@ def list_entry_rows(table: str, office: Office, translator: Translator) -> list[
     for name, entry in getattr(settings, table).items():
         title, detail = name, ""
         if table == FEES:
-            title, detail = entry.text, translator.render(price_fields.FEE_BASES[entry.per])
+            terms = (
+                *(
+                    price_fields.FEE_BASES[entry.per],
+                    entry.role and price_fields.FEE_ROLES[entry.role],
+                ),
+                *(entry.group, entry.outside_vat and price_fields.OUTSIDE_VAT),
+            )
+            title, detail = entry.text, " · ".join(map(translator.render, filter(None, terms)))
         elif table == TIME_PRICES:
             title, detail = entry.label, entry.hours if entry.text else ""
         steps = list_steps(field.get_value(settings, name))
@@ -157,9 +165,9 @@ def _open_entry(context: RequestContext, table: str, name: str) -> _Entry:
         raise NotFoundException
     fields = TABLES[table].build_fields(settings.general_profile, context.translator)
     days = list_steps(_find_price(fields).get_value(settings, name)) if name else {}
-    # The basis of a fee has no first day, so another one would reach all invoiced days.
+    # The terms of a fee have no first day, so other ones would reach all invoiced days.
     if table == FEES and any(day < timeline.unbilled for day in days):
-        fields = [replace(field, is_fixed=field.name == "per") for field in fields]
+        fields = [replace(field, is_fixed=field.name in _FEE_TERMS) for field in fields]
     return _Entry(table, name, fields, timeline)
 
 
@@ -192,6 +200,8 @@ def _read_entry(entry: _Entry, form: Form, office: Office) -> Changes:
     if (settings.fees[name].per if is_fixed else form.values.get("per")) == "once":
         fields = [replace(field, dating=field.dating and Dating.SINGLE) for field in fields]
     changes = read_changes(fields, form, settings, entry.timeline, name)
+    if entry.table == FEES and not entry.name:  # The file lists only the terms that are used.
+        changes = {key: value for key, value in changes.items() if value}
     if form.is_valid and entry.name and entry.table == TIME_PRICES:
         _check_undated_times(entry, form, changes, min(settings.time_of_day[name].shared))
     if form.is_valid and (last_day := changes.get((TIME_PRICES, name, "last_day"))):

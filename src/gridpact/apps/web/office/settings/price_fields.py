@@ -9,9 +9,10 @@ from functools import partial
 from typing import get_args
 
 from gridpact.apps.web.office.settings.community_fields import DAYS
-from gridpact.apps.web.office.settings.controls import Choice, Choices, Day, Number, Text
+from gridpact.apps.web.office.settings.controls import Choice, Choices, Day, Flag, Number, Text
 from gridpact.apps.web.office.settings.fields import Dating, Field, Group
 from gridpact.community.invoicing.tax_profile import TaxProfile
+from gridpact.community.membership.timeline import GRID_SUBJECTS
 from gridpact.community.tariffs.time_of_day import Weekday
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, Translator
@@ -22,9 +23,16 @@ NETWORK_FEE = Message("Network fee")
 FEE_BASES = {
     "member-month": Message("Monthly, for each member"),
     "meter-month": Message("Monthly, for each metering point"),
+    "member-quarter": Message("Quarterly, for each member"),
+    "meter-quarter": Message("Quarterly, for each metering point"),
+    "member-year": Message("Yearly, for each member"),
+    "meter-year": Message("Yearly, for each metering point"),
     "joining": Message("On joining"),
+    "meter-joining": Message("Once for each new metering point"),
     "once": Message("Once, for all members"),
 }
+FEE_ROLES = {"": Message("All"), "consumer": Message("Consumers"), "producer": Message("Producers")}
+OUTSIDE_VAT = Message("Outside VAT")
 NOTICE_DAYS = Field(
     "contracts.notice_days",
     Message("Notice period"),
@@ -53,15 +61,29 @@ def build_monthly_fee_field(profile: TaxProfile) -> Field:
     return Field("prices.fee_per_month", Message("Monthly fee"), control, hint, Dating.STARTS)
 
 
-def build_price_groups(profile: TaxProfile) -> list[Group]:
-    """Return the prices of a community that shares energy."""
+def build_price_groups(profile: TaxProfile, *, has_grid: bool = True) -> list[Group]:
+    """Return the prices of a community that shares energy, with or without those of the grid."""
     build = partial(_build_price_field, profile)
     own = (
         build("shared", _SHARED, Message("Without VAT.")),
         build("delivered", _DELIVERED, Message("Without VAT. The community keeps the difference.")),
         build_monthly_fee_field(profile),
     )
-    return [Group(Message("Shared energy"), own), _build_comparison_group(profile)]
+    note = Message(
+        "Only for a community that has one connection to the grid for all members, such as a Swiss "
+        "ZEV. Its network fee below is then 0."
+    )
+    fields = _build_grid_fields(profile, "prices", Message("Without VAT. With 0, none is billed."))
+    grid = [Group(Message("Energy from and to the grid"), fields, note)] if has_grid else []
+    return [Group(Message("Shared energy"), own), *grid, _build_comparison_group(profile)]
+
+
+def _build_grid_fields(profile: TaxProfile, table: str, hint: Message) -> list[Field]:
+    control = replace(build_price_control(profile), required=False)
+    return [
+        Field(f"{table}.{name}", label, control, hint, Dating.STARTS)
+        for name, label in GRID_SUBJECTS.items()
+    ]
 
 
 def build_contract_groups(profile: TaxProfile) -> list[Group]:
@@ -101,8 +123,31 @@ def build_fee_fields(profile: TaxProfile, _: Translator) -> list[Field]:
     control, hint = Number(0, profile.max_fee, 4, profile.currency), Message("Without VAT.")
     return [
         Field("fees.NAME.text", _TEXT, Text(required=True, max_length=100)),
-        Field("fees.NAME.per", Message("Charged"), Choice(FEE_BASES)),
+        Field(
+            "fees.NAME.per",
+            Message("Charged"),
+            Choice(FEE_BASES),
+            Message(
+                "A quarterly or yearly fee is due in full, also for the quarter or year of its "
+                "first day."
+            ),
+        ),
         Field("fees.NAME.amount", Message("Amount"), control, hint, Dating.REQUIRED),
+        Field("fees.NAME.role", Message("Paid by"), Choice(FEE_ROLES)),
+        Field(
+            "fees.NAME.group",
+            Message("Fee group"),
+            Text(max_length=100),
+            Message("As in the member table. Empty means all members."),
+        ),
+        Field(
+            "fees.NAME.outside_vat",
+            OUTSIDE_VAT,
+            Flag(),
+            Message(
+                "Only for a fee that is not payment for a supply, such as genuine membership dues."
+            ),
+        ),
     ]
 
 
@@ -133,6 +178,9 @@ def build_time_price_fields(profile: TaxProfile, translator: Translator) -> list
         Field("time_of_day.NAME.hours", Message("Hours"), hours, Message("Such as 10:00-16:00.")),
         Field("time_of_day.NAME.shared", _SHARED, price, hint, Dating.REQUIRED),
         Field("time_of_day.NAME.delivered", _DELIVERED, price, hint, Dating.EXTENDS_BACK),
+        *_build_grid_fields(
+            profile, "time_of_day.NAME", Message("Optional. With 0, the common price applies.")
+        ),
         Field("time_of_day.NAME.weekdays", Message("Days of the week"), Choices(weekdays)),
         Field("time_of_day.NAME.months", Message("Months"), Choices(months)),
         Field("time_of_day.NAME.last_day", Message("Last day"), Day(), Message("Optional.")),
