@@ -41,6 +41,7 @@ from gridpact.ledger.days.types import (
     DayMarks,
     DocumentCount,
     EndDay,
+    GridPrices,
     Issued,
     IssuedDocument,
     IssueDocuments,
@@ -59,6 +60,7 @@ from gridpact.ledger.days.types import (
     SetMemberKey,
     SetMembership,
     SettleDay,
+    SettleGridDay,
     SettleTimedDay,
     Share,
     TimedPrices,
@@ -177,6 +179,12 @@ def timed_day(*windows: PriceWindow) -> SettleTimedDay:
     )
 
 
+def grid_day(*windows: PriceWindow, timed: TimedPrices | None = None) -> SettleGridDay:
+    """Settle shared energy at 0.20 and 0.15, and grid energy at 0.30 and 0.05 outside windows."""
+    grid = GridPrices(300_000, 50_000, TimedPrices(86_400, list(windows)) if windows else None)
+    return SettleGridDay(MARKET, DAY, PERIOD, 200_000, 150_000, 0, 7, timed, grid)
+
+
 def marked(substitute: list[int], provisional: list[int], copies: int = 1) -> MarkedEnergy:
     """Return Ann's readings of four intervals, of which the last is estimated."""
     point = MarkedPoint("ann.point", [1, 2, 3, 4], [], [], [], [3], substitute, provisional)
@@ -193,6 +201,7 @@ COMMUNITY_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.END_DAY: (EndDay(MARKET, DAY, 7), None),
     Kind.MEMBER_KEY: (SetMemberKey(MARKET, "ann", KEY, 1, 7), None),
     Kind.SETTLE_TIMED_DAY: (timed_day(EVENING), None),
+    Kind.SETTLE_GRID_DAY: (grid_day(EVENING), None),
     Kind.MARKED_DAY_ENERGY: (REPORT, marked([0], [1, 2])),
     Kind.BILL_DAY: (BillDay(MARKET, DAY, PERIOD, 7), None),
     Kind.ARCHIVE_PERIOD: (ArchivePeriod(MARKET, PERIOD, 7), None),
@@ -211,6 +220,7 @@ COMMUNITY_VALUES = (
     DocumentCount(1),
     MemberKey(KEY, 1),
     TimedPrices(86_400, [EVENING]),
+    grid_day(EVENING).grid,
     DayMarks([PointMarks("ann.point", [0], [1, 2])]),
     TradedDay(1, [TradedSlot(900, 9, 0, 8, 0, 1, 0, 5, -650_000, 0, 0)]),
     PairedDay(
@@ -311,6 +321,11 @@ ROWS: dict[Kind, Callable[[Make, Wire], list[Any]]] = {
         ("estimated and provisional", REPORT, marked([], [3])),
         ("a metering point twice", REPORT, marked([0], [], copies=2)),
         ("ended", ReportDay(MARKET, "ann", ENDED, 2), marked([0], [])),
+    ),
+    Kind.SETTLE_GRID_DAY: _rows(
+        Kind.SETTLE_GRID_DAY,
+        ("windows overlap", grid_day(PriceWindow("a", 0, 43_201, 2, 1), EVENING), None),
+        ("producers get more", grid_day(timed=timed_day(PriceWindow("a", 0, 5, 1, 2)).timed), None),
     ),
 }
 

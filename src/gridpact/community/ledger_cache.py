@@ -17,6 +17,7 @@ from gridpact.ledger.kernel.archive import ARCHIVE
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.kernel.proofs import ProofFile
 from gridpact.ledger.rules.transactions import Claim, Kind
+from gridpact.markets.sharing.days.handlers import DAY_KINDS as SETTLEMENT_KINDS
 from gridpact.node.client.submission import has_node, runs_by_itself, send
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger, ResidentState
@@ -32,9 +33,7 @@ if TYPE_CHECKING:
     from gridpact.node.client.submitter import TransactionRequest
     from gridpact.node.storage.store import LedgerStore
 
-_OFFICE_KINDS = frozenset(
-    (*DAY_KINDS, Kind.SETTLE_DAY, Kind.SETTLE_TIMED_DAY, Kind.MARKET_TERMS, Kind.CLOSE_ACCOUNT)
-)
+_OFFICE_KINDS = frozenset((*DAY_KINDS, *SETTLEMENT_KINDS, Kind.MARKET_TERMS, Kind.CLOSE_ACCOUNT))
 _OFFICE_NAMESPACES = frozenset(("energy", "marks", "member-day"))
 """Only `_OFFICE_KINDS` change these namespaces, which hold most of a community's state."""
 _CLOCK_STEP_NS = 2 * 10**9

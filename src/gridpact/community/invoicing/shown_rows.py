@@ -80,7 +80,8 @@ def _parse_part(position: int, line: Line, translator: Translator) -> _Part:
             if role != "difference":
                 return _Part(position, line, match["item"], role, (match["period"], match["item"]))
             subject = match["description"]
-            scope = (line.adjustment.period, subject) if line.adjustment else line.first_day
+            mark = line.adjustment
+            scope = (mark.period, subject) if mark else (line.first_day, line.type)
             return _Part(position, line, subject, role, scope)
     return _Part(position, line, line.what)
 

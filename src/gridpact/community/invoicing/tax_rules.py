@@ -130,6 +130,8 @@ class LocalRules(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Whether some grid operators never replace provisional values with final ones."""
     privacy_authority: dict[str, str] = {}
     """The privacy page's sentence on the supervisory authority, by language."""
+    grid_energy: bool = False
+    """Whether the setup asks for the prices of energy from and to the grid."""
 
 
 class Example(msgspec.Struct, forbid_unknown_fields=True, frozen=True):

@@ -10,6 +10,7 @@ from gridpact.community.modes.base import Mode
 from gridpact.community.readings.operator_report import Difference, differences
 from gridpact.community.readings.series import Readings, rules_for
 from gridpact.community.tariffs.prices import cents_text
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import PERMILLE, floor_divide
 
 
@@ -48,6 +49,14 @@ class Sharing(Mode):
             "sharing_until": last_day,
             "correction_days": None,
         }
+
+    def require_movable(self) -> None:
+        text = (
+            "bills grid energy, which a market leaves to each member's own supplier; to move "
+            "anyway, close all periods, remove this price, and leave them as invoiced"
+        )
+        if keys := self.office.settings.list_grid_prices():
+            raise InputError([Problem(key, text) for key in keys])
 
     def describe_move(self, first_day: str) -> Iterable[str]:
         yield "the slot length is permanent; set --slot-minutes to that of your meter files"

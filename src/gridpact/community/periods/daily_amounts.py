@@ -85,9 +85,9 @@ class DailyAmounts:
             nano: Counter[date] = Counter()
             billed = (item for item in lines[source] if item.first_day <= row.last_day)
             for period in {item.period for item in billed if row.first_day <= item.last_day}:
-                nano.update(
-                    self._read_ledger(period, source.parties[0]).get((source, "energy"), {})
-                )
+                amounts = self._read_ledger(period, source.parties[0])
+                for item in ("energy", "grid-energy"):
+                    nano.update(amounts.get((source, item), {}))
             if total_nano := sum(nano[day] for day in days_between(*span)):
                 row_nano = row.line.net_cents * NANO_PER_CENT
                 shares = {day: floor_divide(row_nano * nano[day], total_nano) for day in nano}

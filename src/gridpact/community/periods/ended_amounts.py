@@ -7,19 +7,20 @@ and can be corrected if they all get the same holder and the same price.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.bill_items import get_day, get_energy_wh
 from gridpact.community.member_types import key_of
 from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.documents import KINDS
+from gridpact.community.periods.documents import ENERGY_KINDS
 from gridpact.community.periods.ended_holdings import select_held
 from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.periods.series import Series
 from gridpact.community.readings.day_prices import get_settled_prices
 from gridpact.community.tariffs.steps import get_tariff_price
 from gridpact.core.units import money_nano
-from gridpact.markets.sharing.days.pricing import get_window_name
+from gridpact.markets.sharing.days.pricing import GRID_KINDS, get_window_name
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -27,16 +28,17 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Holding
     from gridpact.community.office import Office
-    from gridpact.community.periods.billing import Kind
     from gridpact.community.readings.day_prices import DayPrices
     from gridpact.community.tariffs.steps import TariffSteps
+    from gridpact.core.model import LineKind
+    from gridpact.markets.sharing.days.pricing import Rate
 
 
 class Parcel(NamedTuple):
     """A member's energy of one day at one price, as the ledger has settled it."""
 
     day: date
-    kind: Kind
+    kind: LineKind
     window: str
     """The key of its price by time of day, or empty."""
     price_micro: int
@@ -57,14 +59,15 @@ class EndedTerms:
             for holding in items:
                 self._holders[key_of(holding.point)].append((member, holding))
 
-    def list_holders(self, point: str, day: date) -> list[tuple[str, int | None]]:
+    def list_holders(self, point: str, day: date, kind: LineKind) -> list[tuple[str, int | None]]:
         """Return a point's holders on a day, each with its price; None is the common price."""
-        return [
+        holders = [
             (member, get_tariff_price(self.tariffs.get(h.tariff, ()), day) if own is None else own)
             for member, h in self._holders[key_of(point)]
             for own in (h.price_micro_per_kwh,)
             if h.first_day <= day <= h.last_day
         ]
+        return [(member, None) for member, _ in holders] if kind in GRID_KINDS else holders
 
 
 class EndedAmounts(NamedTuple):
@@ -91,31 +94,55 @@ def compare_terms(
     common = {day: prices for day in before.prices if (prices := get_settled_prices(office, day))}
     for member, parcel, energy_wh in _read_parcels(office, settled, common) if common else ():
         day, held = parcel.day, select_held(settled[member], parcel.day)
-        if not (sources := _find_sources(held, parcel, common[day])):
-            # An earlier release has changed the member without correcting this day.
-            if _has_other_price(parcel, before, after) or any(
-                before.list_holders(h.point, day) != after.list_holders(h.point, day) for h in held
-            ):
-                amounts.unknown.add((Series(member, parcel.kind), day))
-            continue
+        kind, rate = ENERGY_KINDS[parcel.kind], common[day].get_rate(parcel.kind)
+        sources = _find_sources(held, parcel, rate)
         old, new = (
-            [terms.list_holders(h.point, day) for h in sources] for terms in (before, after)
+            [terms.list_holders(h.point, day, parcel.kind) for h in sources or held]
+            for terms in (before, after)
         )
+        rates = [terms.prices[day].get_rate(parcel.kind) for terms in (before, after)]
+        if not sources:
+            # An earlier release has changed the member without correcting this day.
+            if rates[0] != rates[1] or old != new:
+                amounts.unknown.add((Series(member, kind), day))
+            continue
         uses_common = any(price is None for holders in new for _, price in holders)
-        if old == new and not (uses_common and _has_other_price(parcel, before, after)):
+        if old == new and not (uses_common and rates[0] != rates[1]):
             continue
         results = [
-            _choose_payer(parcel, sources, holders, common[day], terms.prices[day])
-            for holders, terms in ((old, before), (new, after))
+            _choose_payer(parcel, sources, holders, rate, own)
+            for holders, own in zip((old, new), rates, strict=True)
         ]
         if results[0] and results[1]:
             for sign, (payer, price) in ((-1, results[0]), (1, results[1])):
-                key = Series(payer, parcel.kind), day
-                amounts.net_nano[key] += sign * money_nano(price, energy_wh)
+                amounts.net_nano[Series(payer, kind), day] += sign * money_nano(price, energy_wh)
         else:
             payers = {payer for holders in (*old, *new) for payer, _ in holders}
-            amounts.unknown.update((Series(payer, parcel.kind), day) for payer in payers)
+            amounts.unknown.update((Series(payer, kind), day) for payer in payers)
+    holdings = [holding for own in settled.values() for holding in own]
+    amounts.unknown.update(_list_unpriced(holdings, common, before, after))
     return amounts
+
+
+def _list_unpriced(
+    holdings: Sequence[Holding],
+    settled: Mapping[date, DayPrices],
+    before: EndedTerms,
+    after: EndedTerms,
+) -> Iterator[tuple[Series, date]]:
+    """Yield the changes of grid energy that was settled without a price, and so has no lines."""
+    for day, kind in product(settled, GRID_KINDS):
+        rate = settled[day].get_rate(kind)
+        rates = [terms.prices[day].get_rate(kind) for terms in (before, after)]
+        hours = set(_list_hours(rate))
+        if rate.price_micro_per_kwh or not any(
+            other.price_micro_per_kwh or set(_list_hours(other)) - hours for other in rates
+        ):
+            continue
+        for holding in _select_side(select_held(holdings, day), kind):
+            old, new = (terms.list_holders(holding.point, day, kind) for terms in (before, after))
+            if old != new or rates[0] != rates[1]:
+                yield from ((Series(payer, ENERGY_KINDS[kind]), day) for payer, _ in (*old, *new))
 
 
 def _read_parcels(
@@ -134,42 +161,38 @@ def _read_parcels(
             # A reversal must cancel its line first, since both may have a price that is gone.
             energies: Counter[Parcel] = Counter()
             for line in lines:
-                if line.kind in KINDS and (day := get_day(line)) in days:
+                if line.kind in ENERGY_KINDS and (day := get_day(line)) in days:
                     price = line.price_sum_micro_per_kwh // 2
-                    parcel = Parcel(day, KINDS[line.kind], get_window_name(line), price)
+                    parcel = Parcel(day, line.kind, get_window_name(line), price)
                     energies[parcel] += get_energy_wh(line)
             yield from ((member, parcel, wh) for parcel, wh in energies.items() if wh)
 
 
-def _find_sources(holdings: Sequence[Holding], parcel: Parcel, common: DayPrices) -> list[Holding]:
+def _select_side(holdings: Sequence[Holding], kind: LineKind) -> list[Holding]:
+    return [h for h in holdings if (h.takes if ENERGY_KINDS[kind] == "invoice" else h.gives)]
+
+
+def _get_own_price(holding: Holding, kind: LineKind) -> int | None:
+    return None if kind in GRID_KINDS else holding.price_micro_per_kwh
+
+
+def _find_sources(holdings: Sequence[Holding], parcel: Parcel, common: Rate) -> list[Holding]:
     """Return those of a day's metering points from which a parcel's energy can come."""
-    points = [
-        holding
-        for holding in holdings
-        if (holding.takes if parcel.kind == "invoice" else holding.gives)
-    ]
-    is_common = parcel.price_micro == _list_prices(common, parcel.kind).get(parcel.window)
+    is_common = parcel.price_micro == _list_prices(common).get(parcel.window)
     return [
         holding
-        for holding in points
-        if (holding.price_micro_per_kwh is None and is_common)
-        or (holding.price_micro_per_kwh == parcel.price_micro and not parcel.window)
+        for holding in _select_side(holdings, parcel.kind)
+        for own in (_get_own_price(holding, parcel.kind),)
+        if (own is None and is_common) or (own == parcel.price_micro and not parcel.window)
     ]
-
-
-def _has_other_price(parcel: Parcel, before: EndedTerms, after: EndedTerms) -> bool:
-    old, new = before.prices[parcel.day], after.prices[parcel.day]
-    return _list_hours(old) != _list_hours(new) or (
-        _list_prices(old, parcel.kind) != _list_prices(new, parcel.kind)
-    )
 
 
 def _choose_payer(
     parcel: Parcel,
     sources: Sequence[Holding],
     holders: Sequence[Sequence[tuple[str, int | None]]],
-    settled: DayPrices,
-    prices: DayPrices,
+    settled: Rate,
+    rate: Rate,
 ) -> tuple[str, int] | None:
     """Return the member and the price for a parcel, or None if it would have to be divided."""
     choices = set()
@@ -179,23 +202,18 @@ def _choose_payer(
         [(member, price)] = own
         if price is None:
             # Energy at an own price is not divided by time of day.
-            hours = _list_hours(settled) if source.price_micro_per_kwh is None else []
-            if prices.timed and _list_hours(prices) != hours:
+            hours = _list_hours(settled) if _get_own_price(source, parcel.kind) is None else []
+            if rate.windows and _list_hours(rate) != hours:
                 return None
-            price = _list_prices(prices, parcel.kind)[parcel.window if prices.timed else ""]
+            price = _list_prices(rate)[parcel.window if rate.windows else ""]
         choices.add((member, price))
     return choices.pop() if len(choices) == 1 else None
 
 
-def _list_prices(prices: DayPrices, kind: Kind) -> dict[str, int]:
+def _list_prices(rate: Rate) -> dict[str, int]:
     """Return a day's prices by time window; the empty name stands for all other hours."""
-    is_sale = kind == "self_billed"
-    return {"": prices.delivered if is_sale else prices.shared} | {
-        item.name: item.paid_micro_per_kwh if is_sale else item.price_micro_per_kwh
-        for item in (prices.timed.windows if prices.timed else ())
-    }
+    return {"": rate.price_micro_per_kwh} | {w.name: w.price_micro_per_kwh for w in rate.windows}
 
 
-def _list_hours(prices: DayPrices) -> list[tuple[str, int, int]]:
-    windows = prices.timed.windows if prices.timed else ()
-    return [(item.name, item.start_s, item.end_s) for item in windows]
+def _list_hours(rate: Rate) -> list[tuple[str, int, int]]:
+    return [(item.name, item.start_s, item.end_s) for item in rate.windows]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Literal, get_args
 
 from gridpact.community.bill_items import classify_line, get_day, get_energy_wh, get_subject
 from gridpact.community.invoicing.types import Item
-from gridpact.community.periods.billing import Row
+from gridpact.community.periods.billing import GRID_LINES, Row
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
 from gridpact.ledger.allowances.fines import FINES, MG_PER_ALLOWANCE, REFUNDS, SHARES
@@ -29,8 +29,8 @@ _TEXTS: dict[tuple[Purpose, Item], Message] = {
     ("self_billed", "certificates"): Message("Green certificates sold"),
     ("invoice", "allowances"): Message("Carbon allowances bought"),
     ("self_billed", "allowances"): Message("Carbon allowances sold"),
-    ("invoice", "grid-energy"): Message("Energy from the grid"),
-    ("self_billed", "grid-energy"): Message("Energy fed into the grid"),
+    ("invoice", "grid-energy"): GRID_LINES["invoice"],
+    ("self_billed", "grid-energy"): GRID_LINES["self_billed"],
     ("invoice", "network-fee"): Message("Network fee"),
     ("invoice", "handling-fee"): Message("Fees for contracts"),
     ("penalties", "penalty"): Message("Penalties and damages, less those owed to you"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
+from functools import partial
 from itertools import groupby
 
 from gridpact.community.bill_items import get_day, get_energy_wh
@@ -14,10 +15,10 @@ from gridpact.community.member_types import Member
 from gridpact.community.membership.terms import split_by_price
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.office import Office
-from gridpact.community.periods.billing import ENERGY_LINES, Kind, Row
+from gridpact.community.periods.billing import ENERGY_LINES, GRID_LINES, Kind, Row
 from gridpact.core.model import BillLine
-from gridpact.core.text.translation import Translator
-from gridpact.markets.sharing.days.pricing import get_window_name
+from gridpact.core.text.translation import Message, Translator
+from gridpact.markets.sharing.days.pricing import GRID_KINDS, get_window_name
 
 
 def sum_shared_rows(
@@ -35,6 +36,25 @@ def sum_shared_rows(
         labels: the names of the prices by time of day, by their keys.
         name_points: returns the metering points that a line bills, if it is not for all.
     """
+    add_up = partial(_sum_rows, translator, period_days, get_vat, labels)
+    shared = [line for line in lines if line.kind not in GRID_KINDS]
+    grid = [line for line in lines if line.kind in GRID_KINDS]
+    grid_rows = add_up(grid, GRID_LINES[kind], lambda _: "")  # All points have the same price.
+    return [
+        *add_up(shared, ENERGY_LINES[kind], name_points),
+        *(row._replace(item="grid-energy") for row in grid_rows),
+    ]
+
+
+def _sum_rows(
+    translator: Translator,
+    period_days: Sequence[date],
+    get_vat: Callable[[date], Vat],
+    labels: Mapping[str, str],
+    lines: Sequence[BillLine],
+    subject: Message,
+    name_points: Callable[[BillLine], str],
+) -> list[Row]:
     if not lines:  # A member that sells nothing needs no VAT rule.
         return []
     spans: dict[date, tuple[date, date]] = {}
@@ -62,9 +82,7 @@ def sum_shared_rows(
             span = min(parts), max(parts)
             days_text = translator.format_period(*span) if first in spans else ""
         label = labels.get(window, window)
-        text = ", ".join(
-            filter(None, (translator.render(ENERGY_LINES[kind]), label, days_text, points))
-        )
+        text = ", ".join(filter(None, (translator.render(subject), label, days_text, points)))
         if first not in spans:
             text = translator.gettext("Correction: {description}", description=text)
         if energy_wh := sum(parts.values()):

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from datetime import date, timedelta
 from itertools import groupby
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from gridpact.community.database.period_facts import PRICES, read_period_facts
-from gridpact.community.ledger_days import settled_day, settled_windows
+from gridpact.community.ledger_days import settled_day, settled_grid_prices, settled_windows
 from gridpact.community.tariffs.prices import cents_text
-from gridpact.community.tariffs.time_of_day import plan_windows
+from gridpact.community.tariffs.time_of_day import plan_grid_prices, plan_windows
 from gridpact.core.model import FeePayer
 from gridpact.core.units import floor_divide
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, days_between
-from gridpact.ledger.days.types import TimedPrices
 from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.markets.sharing.days.pricing import CommonPrices
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -22,12 +22,10 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 
-class DayPrices(NamedTuple):
-    """A day's prices for consumers and for producers, in millionths per kWh."""
+class DayPrices(CommonPrices):
+    """A day's common prices, with the text by which stored answers recognise them."""
 
-    shared: int
-    delivered: int
-    timed: TimedPrices | None
+    __slots__ = ()
 
     def __str__(self) -> str:
         windows = (
@@ -35,7 +33,11 @@ class DayPrices(NamedTuple):
             f"{cents_text(item.price_micro_per_kwh)}/{cents_text(item.paid_micro_per_kwh)}"
             for item in (self.timed.windows if self.timed else ())
         )
-        return ", ".join([f"{cents_text(self.shared)}/{cents_text(self.delivered)}", *windows])
+        text = ", ".join([f"{cents_text(self.shared)}/{cents_text(self.delivered)}", *windows])
+        if (grid := self.grid) is None:
+            return text
+        own = DayPrices(grid.price_micro_per_kwh, grid.paid_micro_per_kwh, grid.timed)
+        return f"{text}, grid {own}"
 
 
 def first_unbilled_day(office: Office) -> date:
@@ -48,9 +50,8 @@ def get_settled_prices(office: Office, day: date) -> DayPrices | None:
     """Return the prices at which a day is settled, if it is."""
     if (known := settled_day(office, day)) is None:
         return None
-    return DayPrices(
-        known.price_micro_per_kwh, known.paid_micro_per_kwh, settled_windows(office, day)
-    )
+    timed, grid = settled_windows(office, day), settled_grid_prices(office, day)
+    return DayPrices(known.price_micro_per_kwh, known.paid_micro_per_kwh, timed, grid)
 
 
 def get_present_prices(office: Office, day: date) -> DayPrices:
@@ -58,7 +59,8 @@ def get_present_prices(office: Office, day: date) -> DayPrices:
     settings = office.settings
     if settings.has_own_prices(day):
         timed = plan_windows(settings.time_of_day, day, settings.zone)
-        return DayPrices(*settings.prices.on(day), timed)
+        grid = plan_grid_prices(settings.prices, settings.time_of_day, timed, day)
+        return DayPrices(*settings.prices.on(day), timed, grid)
     # The middle of the band, at which the market also shares a slot without trades.
     tariff = office.terms.terms[0].build_tariff(day.isoformat())
     middle = floor_divide(sum(price_limits(FeePayer.BUYER, tariff)), 2)
@@ -119,7 +121,7 @@ class PriceRule:
         # A plain number is for days that are settled later, and so is a first price before its day.
         if settled is None or day >= first_day or (is_corrected and first_day == LAST_DATE):
             return present
-        return settled._replace(timed=present.timed)
+        return settled._replace(timed=present.timed, grid=present.grid)
 
     def list_repriced_days(self) -> list[date]:
         """Return the days that would get other prices if they were settled again."""

@@ -12,7 +12,7 @@ from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.holders import assign_readings, plan_moves
-from gridpact.ledger.days.types import SettleDay, SettleTimedDay
+from gridpact.ledger.days.types import SettleDay, SettleGridDay, SettleTimedDay
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Kind
 
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
+    from gridpact.community.readings.day_prices import DayPrices
     from gridpact.ledger.days.types import MarkedEnergy
 
 
@@ -95,13 +96,19 @@ def plan_settlement(
             continue  # the node settles its slots
         period = office.settings.calendar.choose_open_period(day, closed)
         period = choose_open_name(office.entries, period)
-        shared, delivered, timed = prices.choose(day)
-        fields = (MARKET, day.isoformat(), period, shared, delivered, int(stated), 0)
-        kind, body = Kind.SETTLE_DAY, SettleDay(*fields)
-        if timed:
-            kind, body = Kind.SETTLE_TIMED_DAY, SettleTimedDay(*fields, timed)
-        tasks.append(Task(kind, body, None, f"settlement of {day}"))
+        tasks.append(build_settlement(day, period, prices.choose(day), stated=stated))
     return SettlementPlan(tasks, waiting)
+
+
+def build_settlement(day: date, period: str, prices: DayPrices, *, stated: bool) -> Task:
+    """Return the transaction that settles a day, of the oldest type that has all its prices."""
+    fields = (MARKET, day.isoformat(), period, prices.shared, prices.delivered, int(stated), 0)
+    kind, body = Kind.SETTLE_DAY, SettleDay(*fields)
+    if prices.grid:
+        kind, body = Kind.SETTLE_GRID_DAY, SettleGridDay(*fields, prices.timed, prices.grid)
+    elif prices.timed:
+        kind, body = Kind.SETTLE_TIMED_DAY, SettleTimedDay(*fields, prices.timed)
+    return Task(kind, body, None, f"settlement of {day}")
 
 
 def awaits_files(office: Office, day: date) -> bool:

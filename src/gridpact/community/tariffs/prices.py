@@ -22,6 +22,8 @@ Amount = Annotated[float, Meta(ge=0, le=1e9)]
 DatedAmount = Annotated[dict[date, Amount], Meta(min_length=1)]
 SHARED_CENTS = 12
 """Default price of shared energy, in cents per kWh; it lies between feed-in and retail price."""
+GRID_KEYS = ("grid_import", "grid_export")
+"""The keys of the prices for energy that is not shared."""
 
 
 class Comparison(NamedTuple):
@@ -40,7 +42,7 @@ class Comparison(NamedTuple):
 
 
 class Prices(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """The table `[prices]`. The first price of energy also applies before its first day."""
+    """The table `[prices]`. A first price also applies earlier, but no fee or grid price does."""
 
     shared: Price
     """Price that members pay for shared energy."""
@@ -54,6 +56,10 @@ class Prices(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Network fee on energy from the community for the comparison, with VAT."""
     fee_per_month: Amount | DatedAmount = 0.0
     """Fee of each member for every month in which it takes part, even for a day."""
+    grid_import: Price = 0.0
+    """Price that members pay for energy from the grid, as in a Swiss ZEV; 0 bills none."""
+    grid_export: Price = 0.0
+    """Price that members receive for the surplus that goes to the grid; 0 pays none."""
 
     @property
     def first_day(self) -> date:
@@ -76,6 +82,11 @@ def get_price(price: float | Steps, day: date) -> int:
     if not isinstance(price, dict):
         return micro_per_kwh(price)
     return micro_per_kwh(price[max((start for start in price if start <= day), default=min(price))])
+
+
+def get_grid_price(price: float | Steps, day: date) -> int:
+    """Return a day's price for grid energy in the ledger's unit; it is 0 before its first day."""
+    return 0 if isinstance(price, dict) and day < min(price) else get_price(price, day)
 
 
 def get_fee_micro(amount: float | dict[date, float], day: date) -> int:

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Literal, get_args
 import msgspec
 from msgspec import Meta
 
-from gridpact.community.tariffs.prices import Price, Steps, get_price
-from gridpact.ledger.days.types import PriceWindow, TimedPrices
+from gridpact.community.tariffs.prices import Price, Prices, Steps, get_grid_price, get_price
+from gridpact.ledger.days.types import GridPrices, PriceWindow, TimedPrices
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -44,6 +44,10 @@ class TimePrice(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Months in which the prices apply."""
     last_day: date = date.max
     """Last day on which the prices apply."""
+    grid_import: Price = 0.0
+    """Price of energy from the grid in these hours; with 0, that of `[prices]` applies."""
+    grid_export: Price = 0.0
+    """Price of the surplus in these hours; with 0, that of `[prices]` applies."""
 
     @property
     def label(self) -> str:
@@ -85,3 +89,20 @@ def plan_windows(prices: Mapping[str, TimePrice], day: date, zone: tzinfo) -> Ti
             shared, delivered = get_price(price.shared, day), get_price(price.delivered, day)
             windows.append(PriceWindow(name, starts_s[0], starts_s[-1] + STEP_S, shared, delivered))
     return TimedPrices(end_s - start_s, windows) if windows else None
+
+
+def plan_grid_prices(
+    common: Prices, tables: Mapping[str, TimePrice], timed: TimedPrices | None, day: date
+) -> GridPrices | None:
+    """Return a day's prices for grid energy, or None. `timed` has the day's windows."""
+
+    def get_pair(table: Prices | TimePrice) -> tuple[int, int]:
+        return get_grid_price(table.grid_import, day), get_grid_price(table.grid_export, day)
+
+    windows = [
+        PriceWindow(window.name, window.start_s, window.end_s, *pair)
+        for window in (timed.windows if timed else ())
+        if any(pair := get_pair(tables[window.name]))
+    ]
+    own = TimedPrices(timed.length_s, windows) if timed and windows else None
+    return GridPrices(*get_pair(common), own) if own or any(get_pair(common)) else None

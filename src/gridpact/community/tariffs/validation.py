@@ -5,7 +5,7 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.tariffs.prices import cents_text, get_price, steps_of
+from gridpact.community.tariffs.prices import GRID_KEYS, cents_text, get_price, steps_of
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
 
@@ -44,7 +44,7 @@ def check_tariffs(
 ) -> Iterator[tuple[str, Message]]:
     """Yield each error with the key or day at fault."""
     max_price, max_fee = profile.max_price, profile.max_fee
-    for name in ENERGY_PRICES:
+    for name in (*ENERGY_PRICES, *GRID_KEYS):
         yield from _check_limit(f"prices.{name}", getattr(prices, name), max_price)
     for name, price in tariffs.items():
         yield from _check_limit(f"tariffs.{name}", price, max_price)
@@ -64,7 +64,8 @@ def check_tariffs(
 
 
 def _check_time_price(key: str, price: TimePrice, limit: float) -> Iterator[tuple[str, Message]]:
-    yield from _check_limit(key, price.shared, limit)
+    for steps in (price.shared, price.grid_import, price.grid_export):
+        yield from _check_limit(key, steps, limit)
     start, end = price.hours.split("-")
     if start == end:
         yield (

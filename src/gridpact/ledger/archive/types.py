@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from gridpact.core.codec import Name, Natural, Wire
-from gridpact.ledger.days.types import Day
+from gridpact.ledger.days.types import GRID_PRICES, Day
 
 PERIOD_NAMESPACES = ("bill", "issued")
 """Archived namespaces with keys `<namespace>/<owner>/<period>`."""
-DAY_NAMESPACES = ("day", "timed-prices")
+DAY_NAMESPACES = ("day", "timed-prices", GRID_PRICES)
 """Archived namespaces with keys `<namespace>/<market>/<day>`."""
 TRADING_DAY_NAMESPACES = ("bill", "credit", "carbon", "measured", "certificates", "use", "zone-day")
 """Archived namespaces with keys `<namespace>/<owner or zone>/<day>`."""

@@ -27,6 +27,8 @@ INTERVALS_MAX = 1500
 """Maximum number of intervals in a day: 25 hours of one minute each."""
 WINDOWS_MAX = 32
 """Maximum number of price windows in a day, chosen to fit a community's envelope size."""
+GRID_PRICES, GRID_PRICES_SINCE = "grid-prices", 8
+"""The namespace of the days' grid prices, and the first version of the rules that has it."""
 Day = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
 Energies = Annotated[list[Quantity], Meta(max_length=INTERVALS_MAX)]
 """Energy in Wh for each interval of a day; may be empty."""
@@ -234,6 +236,25 @@ class SettleTimedDay(SettleDay, frozen=True):
     timed: TimedPrices
 
 
+class GridPrices(Wire, frozen=True):
+    """A day's prices for the energy that is not shared. Energy without a price is not billed."""
+
+    price_micro_per_kwh: Quantity
+    """The price that consumers pay for energy from the grid, or 0 for none."""
+    paid_micro_per_kwh: Quantity
+    """The price that producers get for their surplus, or 0 for none."""
+    timed: TimedPrices | None
+    """Prices by time of day. Where a window has 0, the day's price applies."""
+
+
+class SettleGridDay(SettleDay, frozen=True):
+    """Settles a day, and also bills the energy from and to the grid, as a Swiss ZEV does."""
+
+    timed: TimedPrices | None
+    """The prices of shared energy by time of day."""
+    grid: GridPrices
+
+
 class BillDay(Wire, frozen=True):
     """Copies a final trading day onto a period's bills. It is sent again after any change."""
 
@@ -365,6 +386,11 @@ def day_key(market: str, day: str) -> str:
 def timed_prices_key(market: str, day: str) -> str:
     """Return the state key of a settled day's time-of-use prices; absent if it has none."""
     return f"timed-prices/{market}/{day}"
+
+
+def grid_prices_key(market: str, day: str) -> str:
+    """Return the state key of a settled day's grid prices; absent if it has none."""
+    return f"{GRID_PRICES}/{market}/{day}"
 
 
 def issued_key(owner: str, period: str) -> str:

@@ -44,7 +44,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("service", "membership", "standing-instructions", "preference", "power", "ballot"),
     *("unit-limits", "rating", "suspension", "fulfilment", "paired-day"),
     *("energy", "marks", "member-day", "day", "timed-prices", "traded-day", "day-prices"),
-    *("slot", "shared", "lapse", "bill", "credit", "issued", "documents"),
+    *("grid-prices", "slot", "shared", "lapse", "bill", "credit", "issued", "documents"),
     *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
     *("allowance-plan", "allowance-scheme", "allowance-cycle", "allowance-statement"),
     *("allowances", "allowance-corrections"),

@@ -7,12 +7,13 @@ from collections.abc import Mapping
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
 from gridpact.ledger.days.checks import CHECK
+from gridpact.ledger.days.types import GRID_PRICES, GRID_PRICES_SINCE
 from gridpact.ledger.kernel import Document, Entry, Privacy
 from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
 from gridpact.ledger.limits.types import history_key, requests_key
 from gridpact.ledger.oversight.types import new_points_key, notices_key
-from gridpact.ledger.rules.interfaces import Call, KindRule
+from gridpact.ledger.rules.interfaces import Call, KindRule, rules_version
 from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.seats import get_seats
@@ -87,6 +88,10 @@ def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verd
     items: list[CarriedEntry | CarriedRow] = [*body.parties, *payload.entries, *payload.archived]
     if pending is None or compute_root([*map(commit_to, items)], body.rest) != pending.root:
         return Verdict.IMPORT_WRONG
+    if rules_version(call.rules, draft) < GRID_PRICES_SINCE and any(
+        commit_to(item)[0].partition("/")[0] == GRID_PRICES for item in items
+    ):
+        return Verdict.IMPORT_WRONG  # Earlier rules do not know this namespace.
     try:
         is_valid = (
             all(_write_entry(call, owner, item, is_party=True) for item in body.parties)

@@ -165,6 +165,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.SETTLE_DAY: {Role.OPERATOR},
     Kind.ISSUE_DOCUMENTS: {Role.OPERATOR},
     Kind.SETTLE_TIMED_DAY: {Role.OPERATOR},
+    Kind.SETTLE_GRID_DAY: {Role.OPERATOR},
     Kind.MARKED_DAY_ENERGY: {Role.METERING_OPERATOR},
     Kind.BILL_DAY: {Role.OPERATOR},
     Kind.END_DAY: {Role.OPERATOR},

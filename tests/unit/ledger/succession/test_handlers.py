@@ -9,6 +9,7 @@ from tests.support.timetables import TERMS
 from gridpact.core.codec import encode, sha256
 from gridpact.core.model import Party, Role, Verdict
 from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.days.types import GridPrices
 from gridpact.ledger.kernel import Account
 from gridpact.ledger.rules.genesis import Succession
 from gridpact.ledger.rules.keys import RulesInForce
@@ -77,6 +78,14 @@ def test_a_successor_receives_the_state_that_a_frozen_chain_hands_over():
     assert all(new.entry(key).content() == state[key].content() for key in keys)
     new.refuse(sign_import(new, ACCOUNT), Verdict.IMPORT_WRONG)
     new.accept(new.deposit("ann", 1))
+
+
+@pytest.mark.parametrize(("rules", "verdict"), [(7, Verdict.IMPORT_WRONG), (8, Verdict.ACCEPTED)])
+def test_only_rules_8_import_grid_prices(rules, verdict):
+    entry = CarriedEntry("grid-prices/lv1/2026-11-03", b"", encode(GridPrices(2, 1, None)), [])
+    link = Succession(NOTHING, root_of([entry]), 1)
+    bench = Bench(replace(Bench().genesis, version=5, app_version=rules, succession=link))
+    assert bench.told(sign_import(bench, entry)) == [verdict]
 
 
 def test_nothing_else_happens_before_the_import():

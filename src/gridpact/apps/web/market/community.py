@@ -68,12 +68,14 @@ class CommunityCards(NamedTuple):
     totals: list[PeriodTotals] | None = None
     prices: list[PriceRow] | None = None
     consent: Consent | None = None
+    bills_grid_energy: bool = False
 
 
 def read_cards(context: RequestContext) -> CommunityCards:
     """Return the cards of a folder with an office."""
     folder, snapshot, today = context.folder, context.community.read(), context.today
-    cards = CommunityCards(snapshot.office.settings.sender)
+    settings = snapshot.office.settings
+    cards = CommunityCards(settings.sender, bills_grid_energy=settings.bills_grid_import(today))
     person = snapshot.people.get(context.member) if context.role is Role.MEMBER else None
     is_member = person is not None and not person.is_forgotten
     if context.role is None or (context.role is Role.MEMBER and not is_member):

@@ -126,7 +126,7 @@ def build_groups(
         return _build_market_groups(profile)
     if values["model"] == CONTRACTS:
         return build_contract_groups(profile)
-    prices = build_price_groups(profile, has_grid=profile.grid_energy)
+    prices = build_price_groups(profile, has_grid=profile.local.grid_energy)
     return [*prices, Group(Message("Allocation"), [market.SHARING_KEY])]
 
 

@@ -13,8 +13,10 @@ from msgspec.structs import replace
 from gridpact.community.actions.succession.parts import divide_entries
 from gridpact.community.database.ledger_bills import choose_open_name
 from gridpact.community.database.pseudonyms import Pseudonyms
-from gridpact.community.ledger_days import energy_of, settled_windows
+from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import AT_ONCE, MARKET, Task
+from gridpact.community.readings.day_prices import get_settled_prices
+from gridpact.community.readings.settlement import build_settlement
 from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Clock
@@ -27,8 +29,6 @@ from gridpact.ledger.days.types import (
     MemberDay,
     Membership,
     SetMembership,
-    SettleDay,
-    SettleTimedDay,
 )
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.kernel.key_parts import parse_day
@@ -112,11 +112,7 @@ def _plan_days(office: Office) -> Iterator[Task]:
     for day in office.open_days():
         period = choose_open_name(office.entries, calendar.choose_open_period(day, closed))
         sums, name = office.entries.days[day], day.isoformat()
-        prices = sums.price_micro_per_kwh, sums.paid_micro_per_kwh
-        fields = MARKET, name, period, *prices, sums.stated, 0
         if not office.is_shared(day):
             yield Task(Kind.BILL_DAY, BillDay(MARKET, name, period, 0), None, name)
-        elif timed := settled_windows(office, day):
-            yield Task(Kind.SETTLE_TIMED_DAY, SettleTimedDay(*fields, timed), None, name)
-        else:
-            yield Task(Kind.SETTLE_DAY, SettleDay(*fields), None, name)
+        elif prices := get_settled_prices(office, day):
+            yield build_settlement(day, period, prices, stated=bool(sums.stated))

@@ -151,18 +151,21 @@ class Deductions:
             return Fraction(bool(allowed))
         first_day, last_day = row.line.first_day or date.min, row.line.last_day or date.max
         days = [day for day in billed if first_day <= day <= last_day] or billed[:1]
-        energy_wh = self._read_energy(note) if row.line.is_supply else {}
+        energy_wh = self._read_energy(note, row.line.type) if row.line.is_supply else {}
         weights = {day: energy_wh.get(day, 0) for day in days}
         if not any(weights.values()):
             weights = dict.fromkeys(days, 1)
         return Fraction(sum(weights.get(day, 0) for day in allowed), sum(weights.values()))
 
-    def _read_energy(self, note: MemberDocument) -> dict[date, int]:
-        """Return the Wh that a producer sold on each day, by its credit notes up to this one."""
+    def _read_energy(self, note: MemberDocument, row_type: str) -> dict[date, int]:
+        """Return a producer's Wh of a type of row by day, from its credit notes up to this one."""
         energy_wh: dict[date, int] = {}
         for document in self._by_member[note.member]:
             if not document.cancels:
-                energy_wh |= {day.day: day.community_wh for day in document.days}
+                energy_wh |= {
+                    day.day: day.grid_wh if row_type == "grid-energy" else day.community_wh
+                    for day in document.days
+                }
             # A cancellation must be divided like the document that it cancels.
             if document.number in (note.document.number, note.document.cancels):
                 break

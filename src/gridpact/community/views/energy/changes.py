@@ -24,6 +24,7 @@ from gridpact.ledger.days.types import (
     ReportDay,
     SetMembership,
     SettleDay,
+    SettleGridDay,
     SettleTimedDay,
     day_key,
 )
@@ -37,7 +38,7 @@ from gridpact.node.storage.predecessors import list_predecessors
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.view import StoreView, read_ledger
 
-_DAY_BODIES = (ReportDay, SettleDay, SettleTimedDay, BillDay, EndDay)
+_DAY_BODIES = (ReportDay, SettleDay, SettleTimedDay, SettleGridDay, BillDay, EndDay)
 _DAY_KINDS = {kind for kind, rule in KINDS.items() if rule.body in _DAY_BODIES}
 _UNBILLED_DAYS = "unbilled"
 """Placeholder for all unbilled trading days, which a membership change affects immediately.

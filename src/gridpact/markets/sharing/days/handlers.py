@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from gridpact.core.model import Role
 from gridpact.ledger.days.types import (
+    GRID_PRICES,
+    GRID_PRICES_SINCE,
+    GridPrices,
     TimedPrices,
 )
 from gridpact.ledger.kernel import Privacy
@@ -19,5 +22,15 @@ DAY_KINDS: dict[int, KindRule] = {
     Kind.SETTLE_TIMED_DAY: KindRule(
         Role.OPERATOR, settlement.settle_timed_day, effect=settlement.apply_day, rank=89, since=6
     ),
+    Kind.SETTLE_GRID_DAY: KindRule(
+        Role.OPERATOR,
+        settlement.settle_grid_day,
+        effect=settlement.apply_day,
+        rank=87,
+        since=GRID_PRICES_SINCE,
+    ),
 }
-DAY_LEAVES = (Leaf("timed-prices", TimedPrices, Privacy.PUBLIC),)
+DAY_LEAVES = (
+    Leaf("timed-prices", TimedPrices, Privacy.PUBLIC),
+    Leaf(GRID_PRICES, GridPrices, Privacy.PUBLIC),
+)

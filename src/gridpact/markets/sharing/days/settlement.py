@@ -13,12 +13,15 @@ from gridpact.ledger.days.records import diff_lines, read_by_member
 from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
+    GridPrices,
     MemberDay,
     Membership,
     SettleDay,
+    SettleGridDay,
     SettleTimedDay,
     TimedPrices,
     day_key,
+    grid_prices_key,
     member_day_key,
     membership_key,
     midnight_s,
@@ -40,7 +43,7 @@ from gridpact.markets.sharing.days.contracts import (
     price_deliveries,
 )
 from gridpact.markets.sharing.days.participation import get_sharing_key, shares_by_key, terms_of
-from gridpact.markets.sharing.days.pricing import price_lines
+from gridpact.markets.sharing.days.pricing import get_prices, price_lines
 from gridpact.markets.sharing.days.split import Split, split_day
 from gridpact.markets.sharing.rules import has_supply_contracts
 
@@ -70,13 +73,30 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
     Rejections: UNKNOWN_MARKET; RANGE_WRONG if a window is empty, overlaps the next or ends after
     the day; PRICE_OUT_OF_BAND if producers would at any time get more than consumers pay.
     """
+    return _check_windows(call, body)
+
+
+def settle_grid_day(call: Call, body: SettleGridDay, _: None) -> Verdict:
+    """Validate a request to settle a day with prices for the energy from and to the grid.
+
+    Rejections: UNKNOWN_MARKET, also if members sell by contract; those of `settle_timed_day`.
+    """
+    market = call.rules.markets.get(body.market)
+    if market is None or has_supply_contracts(market):
+        return Verdict.UNKNOWN_MARKET
+    return _check_windows(call, body)
+
+
+def _check_windows(call: Call, body: SettleDay) -> Verdict:
     if not shares_by_key(call, body.market, body.day):
         return Verdict.UNKNOWN_MARKET
-    windows = body.timed.windows
-    limits_s = [*(window.start_s for window in windows[1:]), body.timed.length_s]
-    for window, limit_s in zip(windows, limits_s, strict=True):
-        if not window.start_s < window.end_s <= limit_s:
-            return Verdict.RANGE_WRONG
+    _, _, shared, grid = get_prices(body)
+    for timed in filter(None, (shared, grid.timed if grid else None)):
+        limits_s = [*(window.start_s for window in timed.windows[1:]), timed.length_s]
+        for window, limit_s in zip(timed.windows, limits_s, strict=True):
+            if not window.start_s < window.end_s <= limit_s:
+                return Verdict.RANGE_WRONG
+    windows = shared.windows if shared else ()
     if any(window.paid_micro_per_kwh > window.price_micro_per_kwh for window in windows):
         return Verdict.PRICE_OUT_OF_BAND
     return settle_day(call, body, None)
@@ -112,7 +132,8 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
     if must_balance and not _is_balanced(draft, body, energies, split):
         return Verdict.DAY_UNBALANCED
     before = read_by_member(draft, "member-day", body.market, body.day, MemberDay)
-    after = {}
+    after, at_s = {}, midnight_s(body.day)
+    percents = {p.meter: p.percent for p in terms.participations if p.since_s <= at_s < p.until_s}
     contract_lines = price_deliveries(body.market, body.day, deliveries or (), split.delivered_wh)
     for owner in sorted({*energies, *before}):
         member_energy = energies.get(owner)
@@ -124,11 +145,8 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
         times = before[owner].settled + 1 if owner in before else 1
         version = member_energy.version if member_energy is not None else 0
         if deliveries is None:
-            shared = [
-                (name, split.intervals[name].allocated_wh, split.intervals[name].sold_wh)
-                for name in (point.point for point in points)
-            ]
-            lines = price_lines(body, shared, _read_individual_prices(draft, owner, body))
+            own = [(point.point, split.intervals[point.point]) for point in points]
+            lines = price_lines(body, own, _read_individual_prices(draft, owner, body), percents)
         else:
             lines = contract_lines.get(owner, [])
         after[owner] = MemberDay(times, version, lines, points)
@@ -143,10 +161,12 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
         body.stated,
         ended=0,
     )
-    timed_key = timed_prices_key(body.market, body.day)
-    timed = body.timed if isinstance(body, SettleTimedDay) else None
-    timed_before = draft.get(timed_key, TimedPrices)
-    if (settled, timed) == (previous, timed_before) and all(
+    _, _, timed, grid = get_prices(body)
+    timed_key, grid_key = (
+        key(body.market, body.day) for key in (timed_prices_key, grid_prices_key)
+    )
+    stored = previous, draft.get(timed_key, TimedPrices), draft.get(grid_key, GridPrices)
+    if (settled, timed, grid) == stored and all(
         owner in before and msgspec.structs.replace(before[owner], settled=day.settled) == day
         for owner, day in after.items()
     ):
@@ -161,20 +181,21 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
     draft.put(day_key(body.market, body.day), settled)
     record_provenance(draft, body.period, provenance)
     note_billed_feed_in(claimed, body.market, body.day, after)
-    if timed is not None:
-        draft.put(timed_key, timed)
-    elif timed_before is not None:
-        draft.delete(timed_key)
+    draft.put_or_delete(timed_key, timed)
+    draft.put_or_delete(grid_key, grid)
     return Verdict.ACCEPTED
 
 
 def _has_implausible_price(
     claimed: DeferredContext, body: SettleDay, days: Mapping[str, MemberDay]
 ) -> bool:
-    """Return whether the office of several validators charges far more than their retail price."""
+    """Return whether the office of several validators charges far more than their terms allow."""
     terms = get_terms_on(claimed.draft, body.market, body.day)
     if terms is None or not separates_duties(claimed.rules, claimed.draft):
         return False
+    # A market's members keep their suppliers. Only a day from before the market has grid prices.
+    if get_prices(body).grid and not claimed.draft.entry(grid_prices_key(body.market, body.day)):
+        return True
     price_max = max(RETAIL_FACTOR * terms.retail_micro_per_kwh, PRICE_ALLOWED_MICRO)
     return any(
         line.price_sum_micro_per_kwh > 2 * price_max for day in days.values() for line in day.lines

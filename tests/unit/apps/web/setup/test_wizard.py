@@ -143,11 +143,13 @@ def test_a_swiss_community_gets_francs_and_a_qr_iban(tmp_path):
         page = answer(client, client.get(wizard.link), {"name": "Aare", "country": "CH"}, {})
         wrong = submit(client, page, "Continue", qr_iban="CH93 0076 2011 6238 5295 7")
         assert list(read_errors(wrong)) == ["qr_iban"]
-        page = answer(client, page, {"qr_iban": "CH44 3199 9123 0008 8901 2"}, {}, SECRETS)
+        prices = {"grid_import": "32", "grid_export": ""}
+        page = answer(client, page, {"qr_iban": "CH44 3199 9123 0008 8901 2"}, prices, SECRETS)
         submit(client, page, "Create community")
     settings = Office.open(wizard.folder).settings
     assert (settings.currency, settings.time_zone) == ("CHF", "Europe/Zurich")
     assert settings.sender.qr_iban == "CH4431999123000889012"
+    assert (settings.prices.grid_import, settings.prices.grid_export) == (32, 0)
     assert not settings.payout_after_collection
 
 

@@ -85,7 +85,7 @@ def build_rows(documents: Sequence[Document]) -> list[DocumentRow]:
     for index, document in enumerate(documents):
         side = 1 if document.kind == "invoice" else -1
         sign, corrections = -side if document.cancels else side, list_corrections(document)
-        energy = [line for line in document.lines if line.is_energy and line not in corrections]
+        energy = [line for line in document.lines if _is_energy(line) and line not in corrections]
         energy_cents = sum(line.net_cents for line in energy)
         correction_cents = sum(line.net_cents for line in corrections)
         amounts = Amounts(
@@ -131,4 +131,8 @@ def sum_documents(documents: Sequence[Document]) -> Totals:
 
 
 def _sum_energy(lines: Iterable[Line]) -> int:
-    return sum(line.energy_wh for line in lines)
+    return sum(line.quantity_milli for line in lines if _is_energy(line) and line.unit == "kWh")
+
+
+def _is_energy(line: Line) -> bool:
+    return line.type in ("energy", "grid-energy")

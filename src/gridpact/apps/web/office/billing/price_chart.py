@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.apps.web.charts.plot import Plot, Point
 from gridpact.community.database.period_facts import PRICES
-from gridpact.community.tariffs.prices import get_price, steps_of
+from gridpact.community.tariffs.prices import GRID_KEYS, get_grid_price, get_price, steps_of
 from gridpact.community.tariffs.steps import get_tariff_price
 from gridpact.energy.tables.calendar import days_between
 
@@ -77,7 +77,8 @@ def _list_prices(
 ) -> Iterator[tuple[date, int]]:
     table, name = key
     if table == PRICES:
-        yield from ((day, get_price(getattr(settings.prices, name), day)) for day in days)
+        read = get_grid_price if name in GRID_KEYS else get_price
+        yield from ((day, read(getattr(settings.prices, name), day)) for day in days)
         return
     steps = tuple(steps_of(settings.tariffs.get(name, {})))
     yield from ((day, price) for day in days if (price := get_tariff_price(steps, day)) is not None)

@@ -180,6 +180,10 @@ def _move_change(
 def _apply_dating(dating: Dating, stored: Any, value: Any, form: Form, timeline: Timeline) -> Any:
     """Return a dated setting with a new value from the form's first day on."""
     steps = list_steps(stored)
+    if dating is Dating.STARTS and value is None:  # An optional price was left empty.
+        if not steps:
+            return None
+        value = 0
     if dating is Dating.SINGLE:
         return {read_since(form): value}
     if steps and value == steps[max(steps)]:
