@@ -91,12 +91,12 @@ def compare_totals(office: Office, period: str, drafts: Sequence[ClosedBill], pa
     table, people = read_trial_table(path, office.settings.currency), read_people(office.folder)
     bills = [*read_closed_bills(office).get(period, ()), *drafts]
     cancelled = {document.cancels for bill in bills for document in bill.documents}
-    documents, rows = defaultdict(list), defaultdict(list)
+    documents: dict[str, list[Document]] = defaultdict(list)
     for bill in bills:
         documents[bill.member] += (
             item for item in bill.documents if not item.cancels and item.number not in cancelled
         )
-    unknown, notes = defaultdict(list), list(table.notes)
+    rows, unknown, notes = defaultdict(list), defaultdict(list), list(table.notes)
     for row in table.rows:
         if (person := _find_member(people, row)) is None:
             unknown[f"{row.number} {row.name}".strip()].append(row)

@@ -10,7 +10,7 @@ from shutil import copytree
 import pytest
 from lxml import html
 from tests.support.community_folder import TODAY, month, new_office
-from tests.unit.apps.web.office_client import clicking, send_files
+from tests.unit.apps.web.office_client import clicking, ended, send_files
 from typer.testing import CliRunner
 from xlsxwriter import Workbook
 
@@ -180,9 +180,17 @@ def test_the_billing_page_leads_to_the_comparison(switcher, tmp_path):
         assert client.get(f"{path}?table=expired").status_code == 200
         assert send_files(client, path, write_table(tmp_path, "Name\nAda\n")).status_code == 422
         table = write_table(tmp_path, "Ada Moser;34,56\nSun GmbH;-21,61\n<b>Eva;1\n")
-        page = send_files(client, path, table).text
-    assert html.fromstring(page).xpath("//@data-reason") == ["fee", "unknown_member"]
-    assert "&lt;b&gt;Eva" in page
+        page = send_files(client, path, table)
+        assert html.fromstring(page.text).xpath("//@data-reason") == ["fee", "unknown_member"]
+        assert "&lt;b&gt;Eva" in page.text
+        # The table fits a price list without the fee, in which producers get 9 cents.
+        prices = {"delivered": "9", "fee_per_month": "0", "since": "2026-11-01"}
+        form = html.fromstring(client.get("/office/settings/prices").text).xpath(
+            "//form[.//*[@name='delivered']]"
+        )[0]
+        ended(client, client.post(form.action, data=dict(form.form_values()) | prices))
+        page = client.get(page.url)
+    assert html.fromstring(page.text).xpath("//@data-reason") == ["unknown_member"]
 
 
 def test_a_closed_month_is_compared_with_its_documents(folder, tmp_path):
