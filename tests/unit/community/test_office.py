@@ -386,7 +386,7 @@ def test_a_fee_is_due_without_shared_energy(office: Office) -> None:
 PAYERS = (
     "Name;Zählpunkt;Richtung;Tarif;IBAN;Mandat-Ref.;Mandat-Dat.;USt-Status;SteuerNr.;Straße;Ort\n"
     f"Ada Moser;{ADA};Verbrauch;Haus;AT48 3200 0000 1234 5864;M-1;01.10.2026;;;;\n"
-    f"Sun GmbH;{SUN};Erzeugung;;AT611904300234573201;;;Landwirt;12 345/6789;Weg 1;Linz\n"
+    f"Sun GmbH;{SUN};Erzeugung;;AT026000000001349870;;;Landwirt;12 345/6789;Weg 1;Linz\n"
 )
 
 

@@ -215,7 +215,7 @@ def test_a_new_document_asks_for_what_is_open(
 def test_nothing_is_paid_back_before_the_new_document(office: Office) -> None:
     """Ada has paid 28.80 EUR, and owes 24.00 of them again; Sun gets its money meanwhile."""
     columns, own = "Name;Zählpunkt;Richtung;Preis ct/kWh;IBAN", "AT483200000012345864"
-    suns = f"Sun GmbH;{SUN};Erzeugung;;AT611904300234573201\n"
+    suns = f"Sun GmbH;{SUN};Erzeugung;;AT026000000001349870\n"
     join(office, f"{columns}\nAda Moser;{ADA};Verbrauch;12;{own}\n{suns}")
     month(office)
     key, now = unlock(office.folder / KEY), datetime(2026, 12, 20, tzinfo=UTC)
