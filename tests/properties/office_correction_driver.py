@@ -48,6 +48,14 @@ text = "Entry"
 per = "joining"
 amount = {{2026-01-01 = {JOINING_FEE_CENTS / 100}}}
 """
+LOW_CENTS = 21
+LOW_TARIFF = """
+[time_of_day.low]
+hours = "22:00-04:00"
+shared = {{{prices}}}
+delivered = {delivered}
+grid_import = {cents}
+"""
 
 
 class Mistakes:
@@ -280,7 +288,9 @@ class GridMistakes(SharingMistakes):
             f"{key} = {{{', '.join(f'{day} = {cents}' for day, cents in steps.items())}}}\n"
             for key, steps in self.grid_cents.items()
         )
-        return super().write_settings().replace("[prices]\n", "[prices]\n" + "".join(lines))
+        prices = ", ".join(f"{day} = {cents}" for day, cents in self.community.price_cents.items())
+        low = LOW_TARIFF.format(prices=prices, delivered=model.FEED_IN_CENTS, cents=LOW_CENTS)
+        return super().write_settings().replace("[prices]\n", "[prices]\n" + "".join(lines)) + low
 
     def correct_price(self):
         steps = self.grid_cents[self.rng.choice(list(self.grid_cents))]
@@ -302,6 +312,7 @@ class GridMistakes(SharingMistakes):
             steps.get(max((since for since in steps if since <= day), default=None), 0)
             for steps in self.grid_cents.values()
         )
+        import_cents = Fraction(6 * LOW_CENTS + 18 * import_cents, 24)
         taken_wh = Counter()
         for point in (point for point in model.CONSUMERS if holders[point, day]):
             taken_wh[holders[point, day]] += 24 * hourly_wh[point, day]

@@ -41,6 +41,8 @@ vat = {vat}
 shared = {shared}
 delivered = {delivered}
 fee_per_month = {fee_per_month}
+grid_import = {grid_import}
+grid_export = {grid_export}
 retail = 32
 feed_in = 3
 [tariffs]
@@ -74,7 +76,11 @@ class TimelineSequence:
         self.home, self.folder, self.counts = home, home / "community", counts
         billing, correction_days = rng.choice(list(model.PERIODS)), rng.choice([20, 20, 1100])
         self.periods, self.closed_count, self.today = model.PERIODS[billing], 0, date(2026, 1, 5)
-        self.timeline = {key: {START: rng.choice(values)} for key, values in CHOICES.items()}
+        self.choices = dict(CHOICES)
+        if correction_days < 1100 or billing == "year":
+            # Energy that had no price on an ended day needs amounts that a person calculates.
+            self.choices |= {key: list(filter(None, CHOICES[key])) for key in model.GRID_KEYS}
+        self.timeline = {key: {START: rng.choice(values)} for key, values in self.choices.items()}
         """The values that the treasurer means, by key and first day."""
         self.timeline |= {key: {START: CHOICES[key][0]} for key in ("house.holder", "flat.holder")}
         self.seen = dict(self.timeline)
@@ -218,7 +224,7 @@ class TimelineSequence:
         steps = self.seen[key] if self.undated.pop(key, None) else self.timeline[key]
         # The member table cannot tell a status that never changes from one without a date.
         before = model.get_value(steps, day - timedelta(days=1)) if key == STATUS else None
-        value = self.rng.choice([value for value in CHOICES[key] if value != before])
+        value = self.rng.choice([value for value in self.choices[key] if value != before])
         self.timeline[key] = model.add_step(steps, day, value)
         self.write(key, self.timeline[key])
         self.counts["edits with a date"] += 1
@@ -226,7 +232,7 @@ class TimelineSequence:
     def edit_without_date(self):
         key, day = self.rng.choice(UNDATED_KEYS), self.rng.choice(FIRST_DAYS)
         latest = model.get_value(self.seen[key], date.max)
-        value = self.rng.choice([value for value in CHOICES[key] if value != latest])
+        value = self.rng.choice([value for value in self.choices[key] if value != latest])
         if self.unread_days == DAYS:
             self.timeline[key] = {START: value}
         else:

@@ -1,7 +1,7 @@
 """An independent model of a timeline of values, and of the amounts that follow from it.
 
 It imports nothing from gridpact. Two consumers and a plant take part on five days around a new
-year, where a month, a quarter and a year all end. The plant always covers the consumers.
+year, where a month, a quarter and a year all end. The plant covers the consumers except at night.
 """
 
 from collections import Counter
@@ -21,11 +21,15 @@ PERIODS = {
 HOUSE, FLAT, PLANT = (f"AT{n:031}" for n in range(1, 4))
 HOURLY_KWH = {HOUSE: 5, FLAT: 7, PLANT: 20}
 PRODUCER = 3
+SUNNY_HOURS = 20
+GRID_KEYS = "prices.grid_import", "prices.grid_export"
 RATES = {"private": 0, "small_business": 0, "standard": Fraction(1, 5)}
 
 CHOICES = {
     "prices.shared": range(10, 20),
     "prices.delivered": range(4, 10),
+    "prices.grid_import": (0, 0, 28, 32, 35),
+    "prices.grid_export": (0, 0, 3, 6, 8),
     "tariffs.social": range(10, 20),
     "prices.fee_per_month": range(5),
     "fees.meter.amount": (0, 3.1, 6.2),
@@ -37,7 +41,7 @@ CHOICES = {
 }
 """The values of each key. Prices are in cents, fees in euros, and holders are member numbers."""
 FACTS = {
-    "prices": ("prices.shared", "prices.delivered"),
+    "prices": ("prices.shared", "prices.delivered", *GRID_KEYS),
     "tariff:social": ("tariffs.social",),
     "fees": ("prices.fee_per_month", "fees.meter.amount"),
     "vat": ("vat",),
@@ -73,15 +77,19 @@ def sum_due(period, facts):
     for day in PERIOD_DAYS[period]:
         on_day = {key: values[key, day] for key in CHOICES}
         house, flat, net = on_day["house.holder"], on_day["flat.holder"], Counter()
-        net[house] += 24 * HOURLY_KWH[HOUSE] * (on_day["house.price"] or on_day["prices.shared"])
-        net[flat] += 24 * HOURLY_KWH[FLAT] * on_day["tariffs.social"]
+        night = (24 - SUNNY_HOURS) * on_day[GRID_KEYS[0]]
+        shared = on_day["house.price"] or on_day["prices.shared"]
+        net[house] += HOURLY_KWH[HOUSE] * (SUNNY_HOURS * shared + night)
+        net[flat] += HOURLY_KWH[FLAT] * (SUNNY_HOURS * on_day["tariffs.social"] + night)
         for member in (house, flat, PRODUCER):
             net[member] += Fraction(round(100 * on_day["fees.meter.amount"]), 31)
             if member not in has_paid_month:
                 net[member] += 100 * on_day["prices.fee_per_month"]
                 has_paid_month.add(member)
             due[member] += net[member] * (1 + RATES[on_day["vat"]])
-        sold_cents = 24 * (HOURLY_KWH[HOUSE] + HOURLY_KWH[FLAT]) * on_day["prices.delivered"]
+        sold_kwh = SUNNY_HOURS * (HOURLY_KWH[HOUSE] + HOURLY_KWH[FLAT])
+        surplus_kwh = SUNNY_HOURS * HOURLY_KWH[PLANT] - sold_kwh
+        sold_cents = sold_kwh * on_day["prices.delivered"] + surplus_kwh * on_day[GRID_KEYS[1]]
         due[PRODUCER] -= sold_cents * (1 + RATES[on_day["vat:m3"]])
     return due
 
@@ -121,8 +129,11 @@ def write_table(timeline, status):
 
 def write_readings(days):
     header = ";".join(["Zeit", *(f"{point} kWh" for point in HOURLY_KWH)])
-    cells = ";".join(map(str, HOURLY_KWH.values()))
-    rows = (f"{day} {hour:02}:00;{cells}\n" for day in days for hour in range(24))
+    sunny, dark = (
+        ";".join(map(str, kwh.values())) for kwh in (HOURLY_KWH, HOURLY_KWH | {PLANT: 0})
+    )
+    hours = [*[dark] * (24 - SUNNY_HOURS), *[sunny] * SUNNY_HOURS]
+    rows = (f"{day} {hour:02}:00;{cells}\n" for day in days for hour, cells in enumerate(hours))
     return f"{header}\n" + "".join(rows)
 
 
