@@ -168,7 +168,7 @@ def list_prepayments(document: Document, translator: Translator) -> list[tuple[s
         )
     brought = document.brought_forward or ()
     if share_cents := sum(item.cents for item in brought if is_share_reference(item.reference)):
-        set_off.append((translator.gettext("Cooperative share, without VAT"), -share_cents))
+        set_off.append((translator.gettext("Cooperative share (no VAT)"), -share_cents))
     if account_cents := (document.account_cents or 0) + share_cents:
         label = Message("Set off against other amounts")
         if account_cents * (document.total_cents + document.withheld_cents) < 0:

@@ -243,7 +243,7 @@ def dues(office: Office) -> list[Due]:
         _find_last_day(office),
     )
     has_shares = any(due.item.balance_type == "share" for due in amounts)
-    uninvoiced = _list_uninvoiced(office, last_day) if has_shares else set()
+    uninvoiced = _list_uninvoiced(office, last_day) if has_shares and last_day > date.min else set()
 
     def is_due(due: Due, carried_from: date) -> bool:
         member = owners[due.item.reference]
