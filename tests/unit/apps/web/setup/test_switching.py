@@ -11,6 +11,7 @@ from gridpact.apps.web.office.launch.switching import list_switch_steps
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.snapshot import CommunitySource
+from gridpact.core.text.translation import Translator
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
 
@@ -32,6 +33,12 @@ def test_the_setup_asks_for_the_first_billed_day_and_leads_to_the_trial_month(tm
         rejected = submit(client, page, "Save", first_billed_day="2026-08-02")
         assert list(read_errors(rejected)) == ["first_billed_day"]
     assert Office.open(wizard.folder).settings.first_billed_day == date(2026, 7, 1)
+
+
+def test_a_new_market_shares_the_days_from_the_trial_month_on(tmp_path):
+    wizard = Wizard(tmp_path / "c")
+    wizard.values |= {"model": "trading", "switches": "on", "first_billed_day": "2026-07-01"}
+    assert wizard.read_answers(Translator("en"))["sharing_from"] == date(2026, 6, 1)
 
 
 @pytest.mark.parametrize(("last_used", "is_done"), [("", False), ("15.06.2026", True)])
