@@ -160,8 +160,8 @@ def _list_entries(office: Office) -> Iterator[Entry]:
         subject = Message("Price for producers in “{name}”", name=timed.label)
         since = _find_first(priced, min(timed.shared))
         yield build(("time_of_day", key, "delivered"), PRICES, subject, timed.delivered, since)
-        for name, price in GRID_SUBJECTS.items():
-            subject = Message("{price} in “{name}”", price=price, name=timed.label)
+        for name, label in GRID_SUBJECTS.items():
+            subject = Message("{price} in “{name}”", price=label, name=timed.label)
             yield build(("time_of_day", key, name), PRICES, subject, getattr(timed, name), since)
     subject = Message("Monthly fee")
     yield build(("prices", "fee_per_month"), FEES, subject, prices.fee_per_month, first_day)

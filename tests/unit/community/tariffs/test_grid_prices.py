@@ -12,6 +12,7 @@ from tests.support.tariff_settings import close_period, edit_settings, time_tabl
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
+from gridpact.apps.web.data.expected_prices import ExpectedPrices
 from gridpact.community.actions.accepted_timeline import record_timeline
 from gridpact.community.actions.differences import AnswerDifferences
 from gridpact.community.actions.execution import Request, perform
@@ -102,6 +103,9 @@ def test_a_high_tariff_and_a_price_each_begin_on_their_first_day(office, tmp_pat
         ("grid-energy", 10_000, 280_000),
     ]
     assert not credit_note.has_grid_energy
+    expected = ExpectedPrices(office.view, office.settings, "", shows_everything=False)
+    times = (datetime(2026, 11, 3, hour, tzinfo=office.settings.zone) for hour in (5, 6))
+    assert [expected.predict(time, None).retail for time in times] == [280_000, 360_000]
 
 
 def test_a_draft_that_lacks_grid_energy_is_not_issued(office, tmp_path, monkeypatch):

@@ -8,7 +8,7 @@ from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.tariffs.prices import get_price
+from gridpact.community.tariffs.prices import GRID_KEYS, get_grid_price, get_price
 from gridpact.community.tariffs.time_of_day import STEP_S
 from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
 from gridpact.community.views.energy.public_sums import MEMBERS_MIN
@@ -22,6 +22,8 @@ from gridpact.ledger.settlement.network_fees import price_limits
 
 if TYPE_CHECKING:
     from gridpact.community.settings import Settings
+    from gridpact.community.tariffs.prices import Prices
+    from gridpact.community.tariffs.time_of_day import TimePrice
     from gridpact.community.views.snapshot import Snapshot
     from gridpact.operations.view import LedgerView
 
@@ -85,7 +87,12 @@ class ExpectedPrices:
             if settings.has_own_prices(day):
                 comparison = settings.get_comparison(day)  # it includes VAT already
                 local = self._get_agreed_price(settings, time) * with_vat + comparison.network_fee
-                return HourTariff(round(local), comparison.retail, comparison.feed_in)
+                retail, feed_in = (_get_grid_price(settings, time, key) for key in GRID_KEYS)
+                return HourTariff(
+                    round(local),
+                    round(retail * with_vat) or comparison.retail,
+                    round(feed_in) or comparison.feed_in,
+                )
         start_s, length_s = int(time.timestamp()), self.view.genesis.markets[0].slot_length_s
         starts = range(start_s - start_s % length_s, start_s + SECONDS_PER_HOUR, length_s)
         slots = [prices for at_s in starts if (prices := self._predict_slot(at_s, usual_price))]
@@ -106,12 +113,7 @@ class ExpectedPrices:
         # With several metering points, the membership does not say which of them consume.
         if own and membership and len({term.meter for term in membership.participations}) == 1:
             return own[0]
-        timed = [price for price in settings.time_of_day.values() if price.applies_on(day)]
-        clocks = (f"{time:%H}:{minute:02}" for minute in range(0, 60, STEP_S // 60))
-        return fmean(
-            get_price(next((p for p in timed if p.includes(clock)), settings.prices).shared, day)
-            for clock in clocks
-        )
+        return fmean(get_price(table.shared, day) for table in _list_tables(settings, time))
 
     def _predict_slot(
         self, start_s: int, usual_price: float | None
@@ -139,3 +141,17 @@ class ExpectedPrices:
             return terms.build_tariff(terms.first_day)
         earlier = self.view.get(slot_key(market, start_s - 24 * SECONDS_PER_HOUR), SlotState)
         return earlier.tariff if earlier else None
+
+
+def _list_tables(settings: Settings, time: datetime) -> list[Prices | TimePrice]:
+    """Return the table of the settings that has the prices of each quarter of an hour."""
+    timed = [price for price in settings.time_of_day.values() if price.applies_on(time.date())]
+    clocks = (f"{time:%H}:{minute:02}" for minute in range(0, 60, STEP_S // 60))
+    return [next((p for p in timed if p.includes(clock)), settings.prices) for clock in clocks]
+
+
+def _get_grid_price(settings: Settings, time: datetime, key: str) -> float:
+    """Return the mean net price at which the community bills an hour's grid energy, or 0."""
+    common = get_grid_price(getattr(settings.prices, key), time.date())
+    own = (getattr(table, key) for table in _list_tables(settings, time))
+    return fmean(get_grid_price(price, time.date()) or common for price in own)

@@ -161,7 +161,7 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
         body.stated,
         ended=0,
     )
-    _, _, timed, grid = get_prices(body)
+    timed, grid = get_prices(body)[2:]
     timed_key, grid_key = (
         key(body.market, body.day) for key in (timed_prices_key, grid_prices_key)
     )

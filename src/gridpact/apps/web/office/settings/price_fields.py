@@ -70,8 +70,8 @@ def build_price_groups(profile: TaxProfile, *, has_grid: bool = True) -> list[Gr
         build_monthly_fee_field(profile),
     )
     note = Message(
-        "Only for a community that has one connection to the grid for all members, such as a Swiss "
-        "ZEV. Its network fee below is then 0."
+        "Only for a community that buys from the grid for its members, such as a Swiss ZEV. "
+        "Its network fee below is then 0."
     )
     fields = _build_grid_fields(profile, "prices", Message("Without VAT. With 0, none is billed."))
     grid = [Group(Message("Energy from and to the grid"), fields, note)] if has_grid else []
