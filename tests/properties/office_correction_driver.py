@@ -403,7 +403,8 @@ class ContractMistakes(Mistakes, MarketSequence):
         return Counter(), gross
 
 
-KINDS = GridMistakes, TradingMistakes, ContractMistakes
+KINDS = SharingMistakes, TradingMistakes, ContractMistakes
+"""The sequences that earlier releases can run too."""
 
 if __name__ == "__main__":
-    run_seeds(*KINDS)
+    run_seeds(*KINDS, GridMistakes)

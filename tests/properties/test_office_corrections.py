@@ -4,8 +4,8 @@ from collections import Counter
 
 import pytest
 from tests.properties.office_correction_driver import (
-    KINDS,
     ContractMistakes,
+    GridMistakes,
     SharingMistakes,
     TradingMistakes,
 )
@@ -17,7 +17,7 @@ from gridpact.community.periods.office_rows import OfficeRows
 
 
 @seeds(1, 12)
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", [GridMistakes, TradingMistakes, ContractMistakes])
 def test_invoiced_totals_follow_the_final_facts(kind, seed):
     run_sequence(seed, Counter(), kind)
 
