@@ -27,7 +27,7 @@ TEXTS = {
     "proved": Message("The energy on this document matches the records"),
     "proved_text": Message("It has the same amount in the records that the check code belongs to."),
     "proved_charges": Message(
-        "Everything that the market billed on this document matches the records"
+        "The energy and any market's charges on this document match the records"
     ),
     "proved_none": Message("The records have no energy for this document either"),
     "partly": Message("Not everything is proved"),
@@ -63,7 +63,7 @@ TEXTS = {
     ),
     "how": Message("How the total comes about"),
     "part_energy": Message("Energy", context="checker"),
-    "part_charges": Message("Certificates, fees and penalties of the market"),
+    "part_charges": Message("Grid energy, or a market's certificates, fees and penalties"),
     "part_corrections": Message("Corrections for earlier days"),
     "part_fee": Message("Fees"),
     "part_vat": Message("VAT", context="checker"),
@@ -207,7 +207,7 @@ TEXTS = {
     ),
     "other-quantity.title": Message("The energy on this document is wrong"),
     "other-quantity.text": Message("The records have another number of kWh from this seller."),
-    "other-charges.title": Message("The market's charges on this document are wrong"),
+    "other-charges.title": Message("The grid or market charges on this document are wrong"),
     "other-charges.text": Message(
         "Certificates, fees and penalties are {here} on the document, and {there} in the records.",
         here="{here}",
