@@ -99,5 +99,6 @@ def use_the_final_day(network):
     trading.require_the_office_s_choice_elected(network)
     trading.sell_certificates(network)
     readings.end_a_day_early(network)
+    bookings.leave_a_producer_unpaid(network)
     trading.stop_a_plant_s_offers(network)
     trading.take_over_keys(network)

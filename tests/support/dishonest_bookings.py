@@ -9,11 +9,28 @@ from msgspec.structs import replace
 from tests.support.dishonest_office import build_billing, build_membership, build_term
 from tests.support.ledger_harness import UNIT
 from tests.support.trading_community import day
-from tests.support.witnessed_network import ADA, BEN, HELD_PERIOD, OK, RETAIL_MICRO, SUN, VOTERS
+from tests.support.witnessed_network import (
+    ADA,
+    BEN,
+    HELD_PERIOD,
+    OK,
+    PERIOD,
+    RETAIL_MICRO,
+    SUN,
+    VOTERS,
+)
 
 from gridpact.community.office import MARKET
 from gridpact.core.model import Verdict
-from gridpact.ledger.days.types import SettleDay, midnight_s
+from gridpact.ledger.days.types import (
+    Charge,
+    DocumentCount,
+    Issued,
+    IssueDocuments,
+    SettleDay,
+    count_key,
+    midnight_s,
+)
 from gridpact.ledger.limits.types import BookingHistory, history_key
 from gridpact.ledger.oversight.types import NoticeKind
 from gridpact.ledger.policy.office import DeclareFees, FeeBasis, FeeRate, FeeTable, MemberFee
@@ -124,3 +141,14 @@ def record_the_first_vat_status(network):
     attempts = ((Kind.DECLARE_VAT, DeclareVat(table), None) for table in tables)
     assert network.office.attempt(*attempts) == [OK, PROPOSAL_REQUIRED]
     network.require_notices((NoticeKind.FIRST_VAT, ""))
+
+
+def leave_a_producer_unpaid(network):
+    """Close Sun's bill without a document, which moves no amount to another member."""
+    office, others = network.office, [network.read_bill(name, PERIOD) for name in (ADA, BEN)]
+    credit_nano = network.read_bill(SUN, PERIOD).total_nano
+    assert credit_nano > 0
+    number = office.read(count_key(MARKET), DocumentCount).issued + 1
+    issued = Issued(number, [Charge("Community-owned", -credit_nano)], [])
+    office.require((Kind.ISSUE_DOCUMENTS, IssueDocuments(MARKET, SUN, PERIOD, number, 0), issued))
+    assert [network.read_bill(name, PERIOD) for name in (ADA, BEN)] == others
