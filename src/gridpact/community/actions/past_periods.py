@@ -89,6 +89,11 @@ class CorrectPeriod(Action[CorrectionPlan, list[Difference]]):
             period=self.period,
             facts=", ".join(self.facts),
         )
+        if not office.settings.bills_period(self.period):
+            summary = Message(
+                "{period} is corrected. It is before the first billed day, so nothing is billed.",
+                period=self.period,
+            )
         return ActionOutcome(list(preview.differences[self.period]), summary)
 
     def _choose(self, differences: list[Difference]) -> list[Difference]:

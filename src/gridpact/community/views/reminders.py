@@ -125,8 +125,11 @@ def _list_balances(office: Office, records: Records, today: date) -> Iterator[In
         if item.balance_type and due.was_carried and item.due < today:
             member = records.owners[item.reference]
             yield InvoiceRow(
-                *(item.documents[0], "invoice", member, item.member.name, ""),
-                *(item.due, item.due, item.reference, cents, 0, cents, cents, "overdue"),
+                item.documents[0],
+                "invoice",
+                *(member, item.member.name, "", item.due, item.due, item.reference),
+                *(cents, 0, cents, cents),
+                state="overdue",
             )
 
 

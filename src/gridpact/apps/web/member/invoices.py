@@ -99,6 +99,7 @@ def list_invoices(request: WebRequest) -> Response[str]:
         holder=shares and describe_holder(person.id, person.member.party, shares),
         share_amounts=AMOUNTS,
         unpaid_shares=[due for due in dues if due.item.balance_type == "share" and due.cents > 0],
+        payee=snapshot.office.settings.account_holder,
         iban=iban.format(snapshot.office.settings.sender.iban),
         rows=rows,
         summary=snapshot.money.summarize(context.member),

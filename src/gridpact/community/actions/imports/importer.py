@@ -259,8 +259,7 @@ def import_of(
     notes: list[str | Message] = [*about_files]
     notes += _describe_early_days(people, readings.days, {day for _, day in energies})
     bills_day = office.settings.bills_day
-    if not bills_day(readings.days[0]):
-        first = office.settings.first_billed_day
+    if (first := office.settings.first_billed_day) and readings.days[0] < first:
         notes.append(Message("Readings before {day} are stored, but never billed.", day=first))
     if cancellations:
         notes.append(

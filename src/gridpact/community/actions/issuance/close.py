@@ -219,16 +219,16 @@ def _require_chronological(office: Office, issue_date: date, today: date) -> Non
 
 def _require_settled(office: Office, period: str, today: date) -> None:
     _, last_day = office.settings.days_of(period)
-    if not office.settings.bills_day(last_day):
+    if (first_billed := office.settings.first_billed_day) and last_day < first_billed:
         message = Message(
             "This period is before the first billed day, {day}, and is never billed. `{command}` "
             "compares it with the other program's totals.",
-            day=office.settings.first_billed_day,
+            day=first_billed,
             command=command_line("close", office.folder, period, "--dry-run", "--compare", "TABLE"),
         ).in_browser(
             Message(
                 "This period is before the first billed day, {day}, and is never billed.",
-                day=office.settings.first_billed_day,
+                day=first_billed,
             )
         )
         raise build_stop("period_before_start", [Problem(period, message)])
