@@ -148,7 +148,17 @@ class Person(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 def normalize_number(number: str) -> str:
     """Return a member number for comparison; spreadsheets drop the zeros of "007"."""
-    return re.sub(r"^0+(?=\d)", "", number.casefold())
+    return re.sub(r"^0+(?=\d)", "", drop_zero_decimals(number).casefold())
+
+
+def drop_zero_decimals(text: str) -> str:
+    """Return an identifier that a program has saved as a decimal number without the decimals.
+
+    >>> [drop_zero_decimals(text) for text in ("6280.0", "11,00", "1.000", "1.10")]
+    ['6280', '11', '1.000', '1.10']
+    """
+    # With more than 15 digits, a floating-point number may have been rounded.
+    return re.sub(r"^(\d{1,15})[.,]00?$", r"\1", text)
 
 
 def find_shared_names(parties: Iterable[Party]) -> set[str]:

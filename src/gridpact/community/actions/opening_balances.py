@@ -26,6 +26,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.energy.tables.calendar import FIRST_DATE
+from gridpact.energy.tables.dialect import COMMENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -132,6 +133,8 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
 def _parse_balances(text: str, people: list[Person]) -> list[tuple[Person, int]]:
     rows = [(number, line.strip()) for number, line in enumerate(text.splitlines(), 1)]
     rows = [row for row in rows if row[1]]
+    while rows and COMMENT.match(rows[0][1]) and not _ROW.fullmatch(rows[0][1]):
+        del rows[0]
     if rows and re.fullmatch(r"\D+[;\t]\D+", rows[0][1]):  # a header
         del rows[0]
     balances: dict[str, tuple[Person, int]] = {}

@@ -15,7 +15,7 @@ from nacl.utils import random
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.members import save_members, select_members
-from gridpact.community.member_types import Person
+from gridpact.community.member_types import Person, drop_zero_decimals
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
@@ -46,14 +46,16 @@ def write_people(folder: Path, people: Sequence[Person]) -> None:
 
 def list_named(people: Sequence[Person], name: str) -> list[Person]:
     """Return the members with this ledger id, member number, name or e-mail address."""
-    return [
+    present = [person for person in people if name and not person.is_forgotten]
+    exact = [
         person
-        for person in people
+        for person in present
         for party in (person.member.party,)
-        if name
-        and not person.is_forgotten
-        and name.casefold() in map(str.casefold, (person.id, party.id, party.name, party.email))
+        if name.casefold() in map(str.casefold, (person.id, party.id, party.name, party.email))
     ]
+    # Either the table at hand or an earlier member table may have had 11.0 for the number 11.
+    number = drop_zero_decimals(name)
+    return exact or [item for item in present if drop_zero_decimals(item.member.party.id) == number]
 
 
 def person_named(people: Sequence[Person], name: str, where: str) -> Person:

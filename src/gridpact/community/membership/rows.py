@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
-from gridpact.community.member_types import Holding, State, key_of
+from gridpact.community.member_types import Holding, State, drop_zero_decimals, key_of
 from gridpact.community.membership import cells
 from gridpact.community.membership.columns import plain_name
 from gridpact.core.errors import shown
@@ -17,7 +17,7 @@ from gridpact.energy.tables.fixed_point import ONE
 from gridpact.ledger.days.types import WHOLE_PERCENT
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 
     from gridpact.community.invoicing.tax_profile import TaxProfile
     from gridpact.community.membership.cells import Directions
@@ -35,6 +35,9 @@ _TEMPLATE_MARK = "[###"
 """Prefix of the instructions in eegfaktura's import template."""
 _TOTALS = {"summe", "gesamt", "total"}
 _IDENTIFYING = ("id", "name", "first", "last", "point", "street", "iban", "email", "direction")
+_NUMBERS = ("id", "postcode", "number", "mandate", "tax_number")
+_POINT_DIGITS_MIN = 11
+"""The length of a German market location's id."""
 
 Value = TypeVar("Value")
 
@@ -88,6 +91,21 @@ class Row:
         return has_total and all(
             label in _TOTALS or re.fullmatch(r"\d{0,4}", label) for label in labels
         )
+
+
+def restore_integers(
+    rows: Sequence[Row], point_keys: Sequence[str], known_points: Container[str]
+) -> None:
+    """Read identifiers such as the postcode 6280.0 without their decimals."""
+    for key in (*_NUMBERS, *point_keys):
+        texts = [drop_zero_decimals(row.text(key)) for row in rows]
+        if key == "id" and any(re.fullmatch(r"\d+\.\d\d?", text) for text in texts):
+            continue  # Beside 1.1 and 1.2, the member number 1.0 is meant as it is.
+        for row, text in zip(rows, texts, strict=True):
+            # A meter table may call its meter 17.0 too, but no grid operator's id has decimals.
+            is_meter_name = len(text) < _POINT_DIGITS_MIN or row.text(key) in known_points
+            if key in row.cells and not (key in point_keys and is_meter_name):
+                row.cells[key] = text
 
 
 def mark_percentages(rows: Sequence[Row], key: str, *, is_text: bool) -> Iterator[Message]:

@@ -29,7 +29,12 @@ from gridpact.community.membership.columns import FIELDS, columns_of, plain_name
 from gridpact.community.membership.fee_groups import parse_groups
 from gridpact.community.membership.payment_methods import is_direct_debit
 from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
-from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
+from gridpact.community.membership.rows import (
+    Row,
+    mark_percentages,
+    read_holdings,
+    restore_integers,
+)
 from gridpact.community.membership.sites import Site, find_site_columns, read_site
 from gridpact.community.membership.vat_statuses import read_statuses
 from gridpact.core.errors import InputError, Problem, shown
@@ -143,6 +148,7 @@ def read_members(
     if skipped:
         text = ", ".join(skipped)
         warnings.append(Message("Skipped as totals or instructions: row {rows}", rows=text))
+    restore_integers(rows, ["point", *point_columns], known_points)
     for key in ("percent", "share"):
         warnings += mark_percentages(rows, key, is_text=table.row_term == "line")
     reader = MemberReader(country, profile, has_vat_id, warnings)

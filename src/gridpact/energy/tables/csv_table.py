@@ -16,7 +16,7 @@ from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.dialect import detect_delimiter, detect_encoding
 from gridpact.energy.tables.dictionary_text import choose_types
-from gridpact.energy.tables.header import HEAD_ROWS
+from gridpact.energy.tables.header import HEAD_ROWS, NOTES
 from gridpact.energy.tables.problems import STOP_AFTER, unreadable_file
 from gridpact.energy.tables.table import Table
 
@@ -36,8 +36,6 @@ _QUOTED_LINES_MAX = 1_000
 treated as stray."""
 _SEPARATOR_LINE = re.compile(r'"?sep=', re.IGNORECASE)
 """Start of the first line with which Excel declares the delimiter."""
-_NOTES = re.compile(r"notes?|comments?|remarks?|bemerkung(?:en)?|kommentar|BZN\|.+", re.IGNORECASE)
-"""Names of a last column that rows may omit. ENTSO-E ends its header with the bidding zone."""
 
 _MalformedRows = list[tuple[int, int]]
 """Line number and number of fields of each row that does not fit the header."""
@@ -207,7 +205,7 @@ class CsvTable(Table):
         width, rows, line = len(self.header), [], first_line
         # Some senders omit the last field where it is an empty note. In any other file, a short
         # row is damaged.
-        omits_notes = _NOTES.fullmatch(self.header[-1]) and (
+        omits_notes = NOTES.fullmatch(self.header[-1]) and (
             2 * sum(len(row) == width - 1 for row in self.sample) > len(self.sample)
         )
         try:

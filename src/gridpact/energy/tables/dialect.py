@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import re
 from collections import Counter
+from itertools import dropwhile
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -17,6 +18,8 @@ _BYTE_ORDER_MARKS = (
     (codecs.BOM_UTF16_LE, "utf-16"),
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
+COMMENT = re.compile(r'\s*"?(#+|//)(?![#\d;,\t|])')
+"""Start of a comment line. "#;Name" is a header, and "#17" a number."""
 _QUOTED_FIELD = re.compile(r'"[^"]*"')
 
 
@@ -43,7 +46,9 @@ def decode_text(data: bytes) -> str:
 
 def detect_delimiter(lines: Sequence[str]) -> str:
     """Detect the delimiter that splits the most lines into the same number of fields."""
-    unquoted = [_QUOTED_FIELD.sub("", line) for line in lines]
+    # A comma in a comment would decide the tie between semicolons and decimal commas.
+    table = list(dropwhile(COMMENT.match, lines)) or lines
+    unquoted = [_QUOTED_FIELD.sub("", line) for line in table]
 
     def count_agreeing_lines(delimiter: str) -> int:
         counts = Counter(count for line in unquoted if (count := line.count(delimiter)))

@@ -7,6 +7,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 from unicodedata import normalize
 
+from gridpact.energy.tables.dialect import COMMENT
 from gridpact.energy.tables.timestamps import looks_like_a_time, looks_like_serial_dates
 
 if TYPE_CHECKING:
@@ -17,6 +18,8 @@ HEAD_ROWS = 100
 UNIT_WORDS = {"kwh", "wh", "kw", "w", "date", "time", "datetime", "datum", "zeit", "utc", "-"}
 _OTHER_UNIT = re.compile(r"mwh|%|°c|v|a|hz|k?va(?:rh?)?|(?:dd|mm|yyyy|jjjj|tt|hh)[dmyjths ./:-]+")
 """Further cells of a row of units: other quantities, and the pattern of the dates."""
+NOTES = re.compile(r"notes?|comments?|remarks?|bemerkung(?:en)?|kommentar|BZN\|.+", re.IGNORECASE)
+"""Names of a last column that rows may omit. ENTSO-E ends its header with the bidding zone."""
 _CAPTION = re.compile(r"[^\d:]+: +\S")
 _DECIMAL = re.compile(r"[+-]?\d+[.,]\d+")
 _NUMBER = re.compile(r"[+-]?\d[\d.,]*")
@@ -82,7 +85,10 @@ def _has_serial_dates(rows: Sequence[list[str]]) -> bool:
 
 
 def _skip_titles(rows: Sequence[list[str]]) -> int:
-    """Return the index of the first row below any one-cell titles, in a table without times."""
+    """Return the index of the first row below any titles or comments, in a table without times."""
+    comments = next((i for i in range(len(rows)) if not COMMENT.match(rows[i][0])), 0)
+    if comments and is_comment(rows, comments - 1):
+        return comments + _skip_titles(rows[comments:])
     filled = [_count_filled(row) for row in rows]
     first = next((index for index, count in enumerate(filled) if count > 1), 0)
     is_table = 2 * sum(count > 1 for count in filled) > len(rows)
@@ -94,6 +100,21 @@ def _is_invalid_reading(rows: Sequence[list[str]], index: int) -> bool:
     row, above = rows[index], rows[index - 1]
     has_values = any(_DECIMAL.fullmatch(cell.strip()) for cell in row)
     return has_values and _is_text(above) and _count_filled(above) >= _count_filled(row)
+
+
+def is_comment(rows: Sequence[list[str]], index: int) -> bool:
+    """Return whether a row is a comment or a title, and cannot name the columns of the next row."""
+    if not 0 <= index < len(rows) - 1:
+        return False
+    row, below = rows[index : index + 2]
+    if _count_filled(below) < 2:
+        return False
+    if not COMMENT.match(row[0]):
+        # A line that begins with a digit may be a damaged reading, which must be reported.
+        return len(row) == 1 and row[0].strip()[:1].isalpha() and looks_like_a_time(below[0])
+    # "# time;kWh" is a header, as NumPy writes it.
+    fits = _count_filled(below) <= len(row) <= len(below) or NOTES.fullmatch(row[-1].strip())
+    return _count_filled(row) == 1 or not fits
 
 
 def is_caption(rows: Sequence[list[str]], index: int) -> bool:

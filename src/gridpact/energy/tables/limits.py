@@ -18,6 +18,8 @@ WORKBOOK_CELLS_MAX = 25_000_000
 The workbook library allocates that whole rectangle, at 32 bytes a cell, however empty it is.
 """
 LINE_CHARACTERS_MAX = 4_000_000
+ARCHIVE_FILES_MAX = 50_000
+"""Files in a ZIP archive, which may be a workbook."""
 
 
 def check_limit(name: str, count: int, limit: int, unit: str) -> None:
@@ -26,6 +28,7 @@ def check_limit(name: str, count: int, limit: int, unit: str) -> None:
         units = {
             "bytes": Message("bytes"),
             "bytes after unpacking": Message("bytes after unpacking"),
+            "files": Message("files"),
             "rows": Message("rows"),
             "columns": Message("columns"),
             "cells": Message("cells"),

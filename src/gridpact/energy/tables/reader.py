@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from gridpact.energy.tables.table import Table
 
+_TNEF_MAGIC = b"\x78\x9f\x3e\x22"
 _LOCK_PREFIX = "~$"
 """Name prefix of the lock file that Excel creates for an open workbook."""
 
@@ -52,6 +53,12 @@ def open_tables(
             magic = stream.read(8)
         if magic.startswith(b"%PDF"):
             message = Message("is a PDF, which holds no table; ask the sender for CSV or XLSX")
+            raise InputError([Problem(path.name, message)])
+        if magic.startswith(_TNEF_MAGIC):
+            message = Message(
+                "is a winmail.dat, in which Outlook has packed an e-mail's attachments; ask the "
+                "sender to send them again as HTML or plain text instead of Rich Text"
+            )
             raise InputError([Problem(path.name, message)])
         if magic.startswith(WORKBOOK_MAGIC):
             sheets = read_sheets(path, tuple(known_columns), keeps_zeros=keeps_zeros)

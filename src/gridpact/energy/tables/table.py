@@ -14,6 +14,7 @@ from gridpact.energy.tables import limits
 from gridpact.energy.tables.header import (
     find_header,
     is_caption,
+    is_comment,
     is_units_row,
     normalise_name,
     number_repeats,
@@ -58,12 +59,13 @@ class Table(ABC):
         self.header_line, names = rows[index] if index >= 0 else (rows[0][0] - 1, rows[0][1])
         self.points = report[2] if report else []
         """Metering point of each column, if the file is an Austrian data exchange report."""
-        if report:
-            names = report[1]
-        elif index < 0:
-            names = [f"column {i}" for i, _ in enumerate(names, start=1)]
         above = [cell for _, row in rows[: max(index, 0)] for cell in row]
         below = rows[index + 1][1] if rows[index + 1 :] else []
+        if report:
+            names = report[1]
+        elif index < 0 or is_comment([row for _, row in rows], index):
+            above += names if index >= 0 else []
+            names = [f"column {i}" for i, _ in enumerate(below, start=1)]
         units: list[str] = []
         if not report and index >= 0 and is_units_row(below, names):
             index += 1

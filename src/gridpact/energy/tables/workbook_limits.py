@@ -63,6 +63,8 @@ def check_workbook(stream: IO[bytes], name: str, cells_max: int) -> None:
 def _measure_archive(stream: IO[bytes], name: str, cells_max: int) -> list[SheetSize]:
     with zipfile.ZipFile(stream) as archive:
         members = archive.infolist()
+        files = sum(not member.is_dir() for member in members)
+        limits.check_limit(name, files, limits.ARCHIVE_FILES_MAX, "files")
         size = sum(member.file_size for member in members)
         limits.check_limit(name, size, limits.UNPACKED_BYTES_MAX, "bytes after unpacking")
         # Only for these methods does zipfile stop at the declared size. A member that is longer

@@ -398,3 +398,13 @@ def test_text_that_no_document_can_hold_is_rejected(tmp_path, column, text):
 def test_a_row_for_each_direction_of_a_point_is_not_a_change_of_dates(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="direction empty"):
         read(tmp_path, f"name;meter;direction\nada;{HUBER};consumption\nada;{HUBER};generation\n")
+
+
+def test_identifiers_that_were_saved_with_decimals_are_integers(tmp_path: Path) -> None:
+    head = "Mitgliedsnummer;Name;Straße;Hausnummer;PLZ;Zählpunkt\n"
+    ada, ben = read(tmp_path, f"{head}11.0;Ada;Weg;4.0;6280.0;51000000001.0\n12,00;Ben;;;;17.0\n")
+    assert (ada.party.id, ada.party.street, ada.party.post_code) == ("11", "Weg 4", "6280")
+    assert (ben.party.id, ada.holdings[0].point) == ("12", "51000000001")
+    assert ben.holdings[0].point == "17.0"  # A meter table of the same program has this name.
+    members = read(tmp_path, "Mitgliedsnummer;Name\n1.0;Ada\n1.1;Ben\n")
+    assert [member.party.id for member in members] == ["1.0", "1.1"]

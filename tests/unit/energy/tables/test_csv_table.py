@@ -111,3 +111,18 @@ def test_only_columns_that_repeat_their_values_are_encoded(tmp_path, monkeypatch
     table = open_text(tmp_path, "At;Total\n" + "".join(f"3.6.2024;{n}\n" for n in range(10)))
     frame, _ = table.compact_rows(table.header, ProblemLog(""))
     assert [dtype.base_type() for dtype in frame.dtypes[1:]] == [pl.Categorical, pl.String]
+
+
+@pytest.mark.parametrize(
+    "comments",
+    ["# Meter 17\n# Unit: kWh\n", "# Saved by Ada, by hand\n", "// a;b;c\n", "# a;\n", "Title\n"],
+)
+def test_comments_above_a_table_without_a_header_are_skipped(tmp_path, comments):
+    table, plain = open_text(tmp_path, comments + READINGS), READINGS.splitlines()
+    rows, malformed = read_all(table)
+    assert (table.header, malformed) == (["column 1", "column 2"], [])
+    assert rows == [(n, *row.split(";")) for n, row in enumerate(plain, comments.count("\n") + 1)]
+
+
+def test_a_comment_that_names_the_columns_is_the_header(tmp_path):
+    assert open_text(tmp_path, f"# Meter 17\n# Time;kWh\n{READINGS}").header == ["# Time", "kWh"]
