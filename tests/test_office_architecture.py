@@ -8,7 +8,7 @@ from tests.test_architecture import list_internal_imports, read_sources
 
 LAYERS = (
     # formats, which know nothing about a folder
-    "typesetting json_lists csv_files findings demo_guard folder_lock billing_calendar",
+    "typesetting json_lists csv_files findings demo_guard folder_lock billing_calendar mail_login",
     "invoicing",
     "banking bill_items member_types question_types",
     "tariffs settings_errors settings_template",

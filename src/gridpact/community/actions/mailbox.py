@@ -8,10 +8,9 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import ActionOutcome, DirectAction, Session
 from gridpact.community.demo_guard import require_real
-from gridpact.community.findings import Finding, Level
 from gridpact.community.mail_password import has_mail_password, read_mail_password
 from gridpact.community.mailbox.download import FetchReport, fetch_mail
-from gridpact.community.mailbox.state import check_mailbox
+from gridpact.community.mailbox.state import check_mailbox, describe_ignored
 from gridpact.community.readings.inbox import is_complete, scan_inbox
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -45,13 +44,7 @@ class FetchMail(DirectAction[FetchReport]):
             raise InputError([Problem("", text)])
         report = fetch_mail(folder, mailbox, find_password(session, self.password), session.now)
         findings = check_mailbox(folder, mailbox)
-        if report.unlisted:
-            text = Message(
-                "{count} e-mail was ignored, because its sender is not listed.",
-                "{count} e-mails were ignored, because their senders are not listed.",
-                count=report.unlisted,
-            )
-            findings.append(Finding("sender_not_listed", Level.NOTE, text))
+        findings += describe_ignored(report.ignored, report.unlisted)
         summary = Message(
             "{count} file was fetched from the mailbox.",
             "{count} files were fetched from the mailbox.",

@@ -12,7 +12,14 @@ from email.message import EmailMessage
 from email.policy import SMTP as STRICT
 from email.utils import make_msgid
 from pathlib import Path
-from smtplib import SMTP, SMTP_SSL, SMTPAuthenticationError, SMTPDataError, SMTPResponseException
+from smtplib import (
+    SMTP,
+    SMTP_SSL,
+    SMTPAuthenticationError,
+    SMTPDataError,
+    SMTPNotSupportedError,
+    SMTPResponseException,
+)
 from ssl import create_default_context
 from typing import Self
 
@@ -290,6 +297,10 @@ def connect(mail: Mail, password: str, own_name: str) -> Iterator[SMTP]:
 
 def _log_in(server: SMTP, user: str, password: str) -> None:
     """Authenticate. smtplib encodes credentials as ASCII, but RFC 4616 specifies UTF-8."""
+    server.ehlo_or_helo_if_needed()
+    mechanisms = server.esmtp_features.get("auth", "").upper().split()
+    if mechanisms and all("OAUTH" in name for name in mechanisms):
+        raise SMTPNotSupportedError(" ".join(["AUTH", *mechanisms]))
     if (user + password).isascii():
         server.login(user, password)
         return
@@ -297,8 +308,7 @@ def _log_in(server: SMTP, user: str, password: str) -> None:
     def encode(text: str) -> str:
         return b64encode(text.encode(errors="surrogateescape")).decode()
 
-    server.ehlo_or_helo_if_needed()
-    if "PLAIN" in server.esmtp_features.get("auth", "").upper().split():
+    if "PLAIN" in mechanisms:
         code, answer = server.docmd("AUTH PLAIN", encode(f"\0{user}\0{password}"))
     else:
         code, answer = server.docmd("AUTH LOGIN")

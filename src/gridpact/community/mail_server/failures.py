@@ -6,6 +6,7 @@ import re
 from smtplib import (
     SMTPAuthenticationError,
     SMTPException,
+    SMTPNotSupportedError,
     SMTPResponseException,
     SMTPServerDisconnected,
 )
@@ -13,6 +14,7 @@ from ssl import SSLEOFError, SSLError
 from typing import Literal
 
 from gridpact.community.findings import Finding, Level
+from gridpact.community.mail_login import explain_rejected_password
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError, Problem
@@ -90,4 +92,7 @@ def explain_error(mail: Mail, error: OSError) -> InputError:
     if is_temporary(error):
         remedy = Message("try again later")
     text = join_messages("; ", describe_error(error), remedy)
+    if isinstance(error, SMTPAuthenticationError | SMTPNotSupportedError):
+        answer = str(describe_error(error))
+        text = explain_rejected_password(mail.server, answer) or text
     return InputError([Problem(f"{mail.server}:{mail.port}", text)])

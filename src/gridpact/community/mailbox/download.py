@@ -19,12 +19,14 @@ from gridpact.community.mailbox.attachments import (
     UnreadableMailError,
     find_listed_sender,
     is_listed,
-    list_attachments,
+    name_file_type,
+    read_contents,
     read_sending_time,
 )
 from gridpact.community.mailbox.imap import Envelope, MailboxError, RemoteFolder, open_mailbox
 from gridpact.community.mailbox.state import (
     MESSAGE_MAX_MB,
+    IgnoredParts,
     MailboxState,
     SkippedMessage,
     read_state,
@@ -57,6 +59,8 @@ class FetchReport:
     """Names of the files that were saved in the inbox."""
     unlisted: int = 0
     """The number of new messages whose sender is not listed."""
+    ignored: list[IgnoredParts] = field(default_factory=list)
+    """The new messages of listed senders that were not fetched in full."""
 
 
 def fetch_mail(folder: Path, mailbox: Mailbox, password: str, now: datetime) -> FetchReport:
@@ -101,9 +105,12 @@ class _Fetch:
         if remote.uid_validity != self.state.uid_validity:
             self.state = MailboxState(self.state.source, remote.uid_validity)
         state = self.state
-        if state.skipped:
-            present = set(remote.list_uids(state.skipped[0].uid))
+        reported = [item.uid for item in state.skipped] + [item.uid for item in state.ignored]
+        if reported := reported + state.unlisted:
+            present = set(remote.list_uids(min(reported)))
             state.skipped = [item for item in state.skipped if item.uid in present]
+            state.ignored = [item for item in state.ignored if item.uid in present]
+            state.unlisted = [uid for uid in state.unlisted if uid in present]
         uids = remote.list_uids(state.last_uid + 1)
         for start in range(0, len(uids), BATCH):
             for envelope in remote.read_envelopes(uids[start : start + BATCH]):
@@ -121,13 +128,14 @@ class _Fetch:
         listed = [*self._mailbox.senders, *self._mailbox.statement_senders]
         if not (sender := find_listed_sender(envelope.header, listed)):
             self.report.unlisted += 1
+            self.state.unlisted.append(envelope.uid)
             return
         sent = read_sending_time(envelope.header, self._now)
         if envelope.size > MESSAGE_MAX_MB * 1_000_000:
             self.state.skipped.append(SkippedMessage(envelope.uid, sender, sent, "too_large"))
             return
         try:
-            attachments = list_attachments(remote.read_message(envelope.uid))
+            attachments, ignored = read_contents(remote.read_message(envelope.uid))
         except UnreadableMailError as error:
             self.state.skipped.append(SkippedMessage(envelope.uid, sender, sent, error.reason))
             return
@@ -136,7 +144,13 @@ class _Fetch:
             if attachments and not statements:
                 skipped = SkippedMessage(envelope.uid, sender, sent, "no_statement")
                 self.state.skipped.append(skipped)
+                return
+            ignored += [name_file_type(item.name) for item in attachments if item not in statements]
             attachments = statements
+        if ignored or not attachments:  # Without attachments, the data may be in the text.
+            parts = IgnoredParts(envelope.uid, sender, sent, sorted(set(ignored)))
+            self.state.ignored.append(parts)
+            self.report.ignored.append(parts)
         # The inbox imports the oldest file first. The UID orders the messages of one second.
         modified_ns = int(sent.timestamp()) * 10**9 + envelope.uid % 10**6 * 1000
         for attachment in attachments:

@@ -120,9 +120,12 @@ def encode_folder(name: str) -> str:
 
 
 def _log_in(connection: IMAP4, user: str, password: str) -> None:
-    text = user + password
+    text, has_plain = user + password, "AUTH=PLAIN" in connection.capabilities
+    # RFC 3501 forbids sending the password to such a server.
+    if "LOGINDISABLED" in connection.capabilities and not has_plain:
+        raise MailboxError("mailbox_login_failed", "LOGINDISABLED")
     try:
-        if text.isascii() and text.isprintable() and "AUTH=PLAIN" not in connection.capabilities:
+        if text.isascii() and text.isprintable() and not has_plain:
             connection.login(_quote(user), password)
         else:  # Only this mechanism (RFC 4616) carries any character.
             response = f"\0{user}\0{password}".encode(errors="surrogateescape")

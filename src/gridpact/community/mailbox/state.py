@@ -9,10 +9,12 @@ import msgspec
 
 from gridpact.community.findings import Finding, Level
 from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.mail_login import explain_rejected_password
 from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
     from gridpact.community.settings import Mailbox
@@ -48,6 +50,16 @@ class SkippedMessage(msgspec.Struct, frozen=True):
     reason: SkipReason
 
 
+class IgnoredParts(msgspec.Struct, frozen=True):
+    """A listed sender's message with attachments that are not fetched, or without any."""
+
+    uid: int
+    sender: str
+    sent: datetime
+    file_types: list[str]
+    """The endings or media types of those attachments."""
+
+
 class MailboxState(msgspec.Struct):
     """The position in the mailbox, with the result of the latest fetch."""
 
@@ -60,6 +72,9 @@ class MailboxState(msgspec.Struct):
     """The time of the latest fetch that reached the end of the mailbox."""
     failure: Failure | None = None
     skipped: list[SkippedMessage] = []
+    ignored: list[IgnoredParts] = []
+    unlisted: list[int] = []
+    """The UIDs of the messages whose sender is not listed."""
 
 
 def read_state(folder: Path, mailbox: Mailbox) -> MailboxState:
@@ -89,8 +104,47 @@ def check_mailbox(folder: Path, mailbox: Mailbox) -> list[Finding]:
     return findings
 
 
+def describe_ignored(ignored: Sequence[IgnoredParts], unlisted: int) -> list[Finding]:
+    """Return a note for each reason why e-mails or their parts were left in the mailbox."""
+    findings = []
+    if with_files := [item for item in ignored if item.file_types]:
+        file_types = sorted({name for item in with_files for name in item.file_types})
+        text = Message(
+            "{count} e-mail has attachments that were not fetched, because they are empty or of "
+            "another kind than expected ({types}). It came from {sender} on {time}.",
+            "{count} e-mails have attachments that were not fetched, because they are empty or of "
+            "another kind than expected ({types}). The latest came from {sender} on {time}.",
+            count=len(with_files),
+            types=", ".join(file_types[:20]),
+            sender=with_files[-1].sender,
+            time=with_files[-1].sent,
+        )
+        findings.append(Finding("attachments_ignored", Level.NOTE, text))
+    if texts := [item for item in ignored if not item.file_types]:
+        text = Message(
+            "{count} e-mail has only a text, which is not read. It came from {sender} on {time}.",
+            "{count} e-mails have only a text, which is not read. The latest came from {sender} "
+            "on {time}.",
+            count=len(texts),
+            sender=texts[-1].sender,
+            time=texts[-1].sent,
+        )
+        findings.append(Finding("mail_without_files", Level.NOTE, text))
+    if unlisted:
+        text = Message(
+            "{count} e-mail was ignored, because its sender is not listed.",
+            "{count} e-mails were ignored, because their senders are not listed.",
+            count=unlisted,
+        )
+        findings.append(Finding("sender_not_listed", Level.NOTE, text))
+    return findings
+
+
 def _describe_failure(failure: Failure, mailbox: Mailbox) -> Message:
     server, detail = f"{mailbox.server}:{mailbox.port}", failure.detail
+    advice = explain_rejected_password(mailbox.server, detail)
+    if advice and failure.code == "mailbox_login_failed":
+        return join_messages(": ", server, advice)
     return {
         "mailbox_unreachable": Message(
             "The connection to the mailbox at {server} failed ({detail}). The next fetch "

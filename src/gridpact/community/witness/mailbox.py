@@ -35,6 +35,8 @@ def fetch_files(folder: Path) -> int:
     report = fetch_mail(folder, mailbox, os.environ.get(PASSWORD_VARIABLE, ""), datetime.now(UTC))
     if report.unlisted:
         _log.warning("e-mails of unlisted senders ignored", count=report.unlisted)
+    for item in report.ignored:
+        _log.warning("e-mail not fetched in full", sent=str(item.sent), types=item.file_types)
     failure = read_state(folder, mailbox).failure
     return LOGIN_RETRY_S if failure and failure.code == "mailbox_login_failed" else FETCH_S
 

@@ -13,6 +13,7 @@ from gridpact.community.actions import bookings
 from gridpact.community.actions.imports import inbox
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
 from gridpact.community.json_lists import write_list
+from gridpact.community.mailbox.state import read_state
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments import reconciliation
@@ -190,3 +191,66 @@ def test_erasure_keeps_booked_statements_as_bank_records(community):
     erase_copies(Office.open(community.folder), people[1], people)
     assert list_remaining(community.folder) == []
     assert (community.folder / "inbox/statements/a").exists()
+
+
+def test_files_that_are_not_fetched_are_noted_until_their_e_mail_is_gone(community, remote):
+    remote.mails += [
+        build_mail(("a", PAYMENT), ("b.csv", b"Zeit;kWh\n"), sender=BANK),
+        build_mail(("Ada Moser.pdf", b"%PDF"), ("winmail.dat", b"\x78\x9f\x3e\x22\0\0")),
+        build_mail(),
+        build_mail(("c.csv", b"1"), sender="stranger@a.example"),
+    ]
+    report = process(community)
+    codes = ["attachments_ignored", "mail_without_files", "sender_not_listed"]
+    assert [item["code"] for item in report["findings"]][:3] == codes
+    assert "(.csv, .pdf)" in report["findings"][0]["message"]
+    (held,) = report["held"]
+    assert (held["name"], "Outlook" in str(held)) == ("winmail.dat", True)
+    assert "Moser" not in (community.folder / "mailbox.json").read_text("utf-8")
+    mailbox = Office.open(community.folder).settings.mailbox
+    state = read_state(community.folder, mailbox)
+    assert ([item.uid for item in state.ignored], state.unlisted) == ([1, 2, 3], [4])
+    del remote.mails[1:]
+    process(community)
+    state = read_state(community.folder, mailbox)
+    assert ([item.uid for item in state.ignored], state.unlisted) == ([1], [])
+
+
+@pytest.mark.parametrize(
+    ("limit", "content"),
+    [("community.banking.statements", PAYMENT), ("energy.tables.limits", b"Zeit;kWh\n")],
+    ids=["statements", "others"],
+)
+def test_an_archive_with_too_many_files_is_held_for_that_reason(
+    community, monkeypatch, limit, content
+):
+    monkeypatch.setattr(f"gridpact.{limit}.ARCHIVE_FILES_MAX", 2)
+    (held,) = process(community, many=pack(*[content] * 3))["held"]
+    assert "limit" in str(held)
+    assert "workbook" not in str(held)
+
+
+def test_a_table_is_booked_unattended_once_its_columns_are_mapped(community, tmp_path):
+    header = "Zqa;Zqb;Zqc (EUR);Zqd (EUR)\n"
+    first = f"{header}15.01.2025;Rechnung 2025-0006;;215,47\n16.01.2025;Porto;2,00;\n".encode()
+    assert list_reasons(process(community, a=first)) == {"a": Reason.STATEMENT_LAYOUT}
+    path, other = community.folder / "inbox/a", tmp_path / "other.csv"
+    other.write_bytes(first.replace(b"Zqa", b"Zqx"))
+    columns = "--column", "3=debit", "--column", "zqd (eur)=credit"
+    assert (
+        community.call("pay", path).code == community.call("pay", path, other, *columns).code != 0
+    )
+    assert list_new_entries(community) == []
+    community.run("pay", path, *columns)
+    assert not process(community, b=f"{header}20.01.2025;Miete;9,00;\n".encode())["held"]
+    assert [cents for cents, _ in list_new_entries(community)] == [21547, -200, -900]
+
+
+def test_the_parts_of_totals_that_are_in_the_books_are_not_counted_again(community):
+    totals = "15.01.2025;Sammlung A;;5,00\n", "15.01.2025;Sammlung B;;8,00\n"
+    header = "Buchungstag;Text;Zq;Betrag\n"
+    process(community, a=(header + "".join(totals)).encode())
+    parts = f"{totals[0]};Eins;2,00;\n;Zwei;3,00;\n{totals[1]};Drei;1,00;\n;Vier;7,00;\n"
+    process(community, b=(header + parts).encode())
+    states = [state for _, state in list_new_entries(community)]
+    assert states == ["unmatched"] * 2 + ["possible_duplicate"] * 4
