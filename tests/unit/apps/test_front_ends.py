@@ -447,10 +447,10 @@ def manage_members(user):
         page=lambda pages: pages.submit(*[f"{path}/{second.number}"] * 2, step="confirm"),
     )
     point, eda = fields["point-0"], f"/office/members/{read_people(folder)[-1].id}/eda"
-    request = {"process": "register", "point": point, "first_day": "2027-03-01"}
+    request = {"process": "register", "point": point, "first_day": "2027-01-01"}
     user.do(
-        SendEdaRequest("register", point, date(2027, 3, 1)),
-        ["eda register", point, "--from", "2027-03-01", "--yes", "--json"],
+        SendEdaRequest("register", point, date(2027, 1, 1)),
+        ["eda register", point, "--from", "2027-01-01", "--yes", "--json"],
         lambda pages: pages.submit(pages.submit(eda, eda, **request), eda),
     )
     ada = find_ada(folder)

@@ -26,7 +26,7 @@ def roll_forward(day: date) -> date:
     while (
         day.weekday() >= 5
         or (day.month, day.day) in _FIXED_HOLIDAYS
-        or (day - _compute_easter(day.year)).days in _DAYS_FROM_EASTER
+        or (day - compute_easter(day.year)).days in _DAYS_FROM_EASTER
     ):
         day += _DAY
     return day
@@ -50,7 +50,7 @@ def is_too_early(day: date, today: date) -> bool:
     return day > roll_forward(today) + SUBMISSION_WINDOW
 
 
-def _compute_easter(year: int) -> date:
+def compute_easter(year: int) -> date:
     """Return Western Easter Sunday, by Gauss's formula in Lichtenberg's form."""
     century, cycle = year // 100, year % 19
     lunar_shift = 15 + (3 * century + 3) // 4 - (8 * century + 13) // 25

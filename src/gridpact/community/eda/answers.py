@@ -1,4 +1,4 @@
-"""Incoming messages: ebUtilities CMNotification, CPNotification, CMRevoke and ECMPList."""
+"""Incoming messages: CMNotification, CPNotification, CMRevoke, ECMPList and EDASendError."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 from xml.etree.ElementTree import Element, ParseError, fromstring
 
-from gridpact.community.eda.events import FULL_LIST, LISTS, TITLES, Event
+from msgspec.structs import replace
+
+from gridpact.community.eda.events import FULL_LIST, LISTS, OPEN_END, TITLES, Event
 from gridpact.community.eda.requests import ZONE
 from gridpact.community.member_types import key_of
 from gridpact.core.errors import InputError, Problem
@@ -23,8 +25,11 @@ if TYPE_CHECKING:
     Holders = Mapping[str, Sequence[tuple[str, Holding]]]
     """The members' ids with their terms, by metering point."""
 
-SIGNATURE = re.compile(rb"<(\w+:)?(CMNotification|CPNotification|CMRevoke|ECMPList)[\s>]")
+SIGNATURE = re.compile(
+    rb"<(\w+:)?(CMNotification|CPNotification|CMRevoke|ECMPList|EDASendError)[\s>]"
+)
 HEAD_BYTES, BYTES_MAX = 2000, 10_000_000
+_REASON_LENGTH_MAX = 500
 
 
 class Answer(NamedTuple):
@@ -67,25 +72,42 @@ def parse_answer(
         if len(data) > BYTES_MAX or b"<!DOCTYPE" in data or b"\0" in data:
             raise _reject(Message("It is too large, or has a DOCTYPE."))
         root = fromstring(data)  # noqa: S314 (without a DOCTYPE, there are no entities)
+        if root.tag.endswith("EDASendError"):
+            return _read_gateway_error(root, requests)
         _check_routing(root, eda, mode)
         return _read_events(root, eda, holders, requests)
     except (ParseError, ValueError, LookupError, OverflowError) as error:
         raise _reject(Message("It is damaged: {error}.", error=str(error)[:100])) from error
 
 
+def _read_gateway_error(root: Element, requests: Mapping[str, Event]) -> Answer:
+    """Return the request that the gateway has not delivered, together with the reason."""
+    # The reason is printed in terminals, so it must have no control characters.
+    text = "".join(char if char.isprintable() else " " for char in _get_text(root, "ReasonText"))
+    reason = " ".join(text.split())[:_REASON_LENGTH_MAX].rstrip(".") or "?"
+    match = re.search(r"MessageId=(\w+)", _get_text(root, "MailSubject"))
+    request = requests.get((match[1] if match else _get_text(root, "MessageId")).upper())
+    if request is None:
+        raise _reject(
+            Message("EDA's gateway has rejected an unknown request: {reason}.", reason=reason)
+        )
+    return Answer([replace(request, gateway_error=reason, is_unconfirmed=False)], 0, False)
+
+
 def _check_routing(root: Element, eda: Eda, mode: str) -> None:
     directory = root.find("{*}MarketParticipantDirectory")
+    ids = eda.community_ids
     for name, value, expected in (
-        ("DocumentMode", "" if directory is None else directory.get("DocumentMode", ""), mode),
-        ("Receiver", _get_text(root, "Receiver/{*}MessageAddress"), eda.participant_id),
-        ("ECID", _get_text(root, "ECID") or eda.community_id, eda.community_id),
+        ("DocumentMode", "" if directory is None else directory.get("DocumentMode", ""), [mode]),
+        ("Receiver", _get_text(root, "Receiver/{*}MessageAddress"), [eda.participant_id]),
+        ("ECID", _get_text(root, "ECID") or ids[0], ids),
     ):
-        if value.upper() != expected.upper():
+        if value.upper() not in expected:
             text = Message(
                 "Its {name} is {value} instead of {expected}.",
                 name=name,
                 value=repr(value[:40]),
-                expected=expected,
+                expected=", ".join(expected),
             )
             raise _reject(text)
 
@@ -103,15 +125,22 @@ def _read_events(
         message_id=_get_text(root, "MessageId"),
         conversation_id=conversation_id,
     )
-    is_list = root.tag.endswith("ECMPList")
+    # Some grid operators confirm a new factor with a list of the changed point.
+    is_list = root.tag.endswith("ECMPList") and code != "ANTWORT_CPF"
     if code not in TITLES or make_event("", "").is_request or is_list != (code in LISTS):
         raise _reject(Message("Its message code {code} is not supported.", code=repr(code[:40])))
+    request, events = requests.get(conversation_id), []
     if is_list:
+        asked_id = request.point if request and not request.member else ""
+        community_id = _get_text(root, "ECID").upper() or asked_id
+        make_event = partial(make_event, community_id=community_id)
+        if asked_id:
+            events.append(make_event("", asked_id))
         rows = {
             normalize_point(_get_text(row, "MeteringPoint")): row
             for row in root.iterfind(".//{*}MPListData")
         }
-        operator, events = _get_text(root, "Sender/{*}MessageAddress").upper(), []
+        operator = _get_text(root, "Sender/{*}MessageAddress").upper()
         for point in holders:
             if (row := rows.get(point)) is not None:
                 first, last = _read_span(row)
@@ -124,8 +153,7 @@ def _read_events(
                 member, _ = find_holder(holders, point, created.date())
                 events.append(make_event(member, point))
         return Answer(events, len(rows.keys() - holders.keys()), bool(rows))
-    request, events = requests.get(conversation_id), []
-    for part in root.findall(".//{*}ResponseData") or [root]:
+    for part in root.findall(".//{*}ResponseData") or root.findall(".//{*}MPListData") or [root]:
         point = normalize_point(_get_text(part, "MeteringPoint"))
         last_day = _read_day(part, "ConsentEnd")
         if request and point in {"", request.point}:
@@ -153,7 +181,7 @@ def _read_span(row: Element) -> tuple[date, date | None]:
     latest = max(parts, key=lambda part: _get_text(part, "DateFrom"))
     first = date.fromisoformat(_get_text(latest, "DateActivate")[:10])
     last = min(_read_day(latest, name) or date.max for name in ("DateDeactivate", "DateTo"))
-    return first, None if last.year == date.max.year else last
+    return first, None if last >= OPEN_END else last
 
 
 def _read_day(element: Element, name: str) -> date | None:

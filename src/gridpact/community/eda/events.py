@@ -6,6 +6,7 @@ from datetime import date, datetime
 from typing import TYPE_CHECKING
 
 import msgspec
+from msgspec.structs import replace
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.core.text.translation import Message, join_messages
@@ -16,10 +17,15 @@ if TYPE_CHECKING:
 
 EVENTS = "eda-messages.json"
 REGISTER, REQUEST_DATA, REVOKE = "ANFORDERUNG_ECON", "ANFORDERUNG_PT", "AUFHEBUNG_CCMS"
-FULL_LIST = "SENDEN_ECP"
+REQUEST_LIST, CHANGE_FACTOR = "ANFORDERUNG_ECP", "ANFORDERUNG_CPF"
+FULL_LIST, OPEN_END = "SENDEN_ECP", date(2099, 12, 31)
+"""Programs write a missing last day as `OPEN_END` or as a later day, such as 9999-12-31."""
 LISTS = (FULL_LIST, "ABSCHLUSS_ECON", "ABSCHLUSS_ECOF")
 ENDINGS = ("ANTWORT_CCMS", "AUFHEBUNG_CCMC", "AUFHEBUNG_CCMI")
-REJECTIONS = ("ABLEHNUNG_ECON", "ABBRUCH_ECON", "ABLEHNUNG_CCMS")
+REJECTIONS = (
+    *("ABLEHNUNG_ECON", "ABBRUCH_ECON", "ABLEHNUNG_CCMS"),
+    *("ABLEHNUNG_ECP", "ABLEHNUNG_CPF"),
+)
 TITLES = {
     REGISTER: Message("Registration requested"),
     "ANTWORT_ECON": Message("Waiting for the member's consent"),
@@ -35,6 +41,11 @@ TITLES = {
     "ABLEHNUNG_CCMS": Message("Revocation rejected"),
     "AUFHEBUNG_CCMC": Message("Revoked by the member"),
     "AUFHEBUNG_CCMI": Message("Ended by the grid operator"),
+    REQUEST_LIST: Message("Participation list requested"),
+    "ABLEHNUNG_ECP": Message("Request for the participation list rejected"),
+    CHANGE_FACTOR: Message("New participation factor requested"),
+    "ANTWORT_CPF": Message("New participation factor confirmed"),
+    "ABLEHNUNG_CPF": Message("New participation factor rejected"),
 }
 """The known message codes of ebUtilities."""
 _STAGES = {REGISTER: 0, REVOKE: 0, "ANTWORT_ECON": 1, "ZUSTIMMUNG_ECON": 2}
@@ -61,7 +72,9 @@ class Event(msgspec.Struct, frozen=True, omit_defaults=True):
     """A sent or received message, as far as it concerns one metering point."""
 
     member: str
+    """Empty in a request for the participation list, and in the answer to that request."""
     point: str
+    """The metering point; without a member, the community id, as in EDA's own messages."""
     code: str
     time: datetime
     message_id: str
@@ -73,11 +86,27 @@ class Event(msgspec.Struct, frozen=True, omit_defaults=True):
     last_day: date | None = None
     is_unconfirmed: bool = False
     """Whether the mail server has not confirmed that it took this request."""
+    community_id: str = ""
+    """The id that a participation list names."""
+    percent: int | None = None
+    """The requested participation factor of a change."""
+    gateway_error: str = ""
+    """The reason for which EDA's gateway has rejected this request."""
 
     @property
     def is_request(self) -> bool:
         """Whether the office has sent the message."""
-        return self.code in {REGISTER, REQUEST_DATA, REVOKE}
+        return self.code in {REGISTER, REQUEST_DATA, REVOKE, REQUEST_LIST, CHANGE_FACTOR}
+
+    @property
+    def is_rejection(self) -> bool:
+        """Whether the message shows that a request has failed and needs the office's attention."""
+        return self.code in REJECTIONS or bool(self.gateway_error)
+
+    @property
+    def is_state(self) -> bool:
+        """Whether the message tells if a metering point takes part."""
+        return bool(self.member) and not self.code.endswith(("_PT", "_CPF"))
 
     @property
     def is_missing(self) -> bool:
@@ -86,9 +115,13 @@ class Event(msgspec.Struct, frozen=True, omit_defaults=True):
 
     def describe(self) -> Message:
         """Return the event in words, with its days and the reasons for a rejection."""
+        if self.code == FULL_LIST and not self.member:
+            return Message("Participation list received")
         if self.is_missing:
             return Message("Missing from the participation list")
         parts = [TITLES[self.code]]
+        if self.percent is not None:
+            parts.append(Message("factor {percent} %", percent=self.percent))
         if self.first_day:
             parts.append(Message("first day {day}", day=self.first_day))
         if self.last_day:
@@ -98,23 +131,30 @@ class Event(msgspec.Struct, frozen=True, omit_defaults=True):
             parts.append(join_messages(": ", code, _REASONS.get(number, "")))
         if self.is_unconfirmed:
             parts.append(Message("the e-mail may not have been sent"))
+        if self.gateway_error:
+            parts.append(Message("rejected by EDA's gateway: {reason}", reason=self.gateway_error))
         return join_messages(", ", *parts)
 
 
 def read_events(folder: Path, member: str = "") -> list[Event]:
     """Return the events of all members or of one, the oldest first."""
-    return [event for event in read_list(folder / EVENTS, Event) if member in {"", event.member}]
+    return [
+        replace(event, last_day=None) if event.last_day and event.last_day >= OPEN_END else event
+        for event in read_list(folder / EVENTS, Event)
+        if member in {"", event.member}
+    ]
 
 
 def record_events(folder: Path, new: Sequence[Event]) -> None:
-    """Add events, each only once. A participation list replaces an older one."""
+    """Add events, each only once. A participation list replaces an older one of its id."""
     ordered = sorted([*read_events(folder), *new], key=_get_position)
     requests = {(event.point, event.conversation_id) for event in ordered if event.is_request}
     events: dict[tuple[str, ...], Event] = {}
     for event in ordered:
         # A list that answers a request stays, or the request would count as unanswered again.
         if event.code in LISTS and (event.point, event.conversation_id) not in requests:
-            events[event.member, event.point] = event
+            events.pop((event.member, event.point, ""), None)  # Earlier releases stored no id.
+            events[event.member, event.point, event.community_id] = event
         elif event.is_request:
             events[event.member, event.point, event.message_id] = event
         else:  # A repeated message may have a later time, but is no news.
@@ -136,14 +176,36 @@ def erase_events(folder: Path, member: str) -> None:
 
 
 def list_unanswered(events: Sequence[Event]) -> list[Event]:
-    """Return the requests that have no answer."""
-    answered = {event.conversation_id for event in events if not event.is_request}
+    """Return the requests that have no answer from the grid operator or the gateway."""
+    answered = {
+        item.conversation_id for item in events if item.gateway_error or not item.is_request
+    }
     return [event for event in events if event.is_request and event.conversation_id not in answered]
+
+
+def find_listings(events: Sequence[Event]) -> dict[tuple[str, str], Event]:
+    """Return the listed participation that began last, by member and metering point."""
+    listed = [event for event in events if event.code in LISTS and event.first_day]
+    listed.sort(key=lambda event: event.first_day or date.min)
+    return {(event.member, event.point): event for event in listed}
+
+
+def drop_other_lists(events: Sequence[Event], ids: Sequence[str]) -> list[Event]:
+    """Remove the lists that say nothing about a point, because it belongs to another id."""
+    homes = {key: event.community_id for key, event in find_listings(events).items()}
+    has_all = {event.community_id for event in events if event.code == FULL_LIST} >= set(ids)
+
+    def counts(event: Event) -> bool:
+        if home := homes.get((event.member, event.point)):
+            return event.community_id == home
+        return has_all or not event.is_missing  # The point may be on a list that has not come.
+
+    return [event for event in events if len(ids) < 2 or event.code not in LISTS or counts(event)]
 
 
 def find_states(events: Sequence[Event]) -> dict[tuple[str, str], Event]:
     """Return the latest event about each participation, by member and metering point."""
-    events = [event for event in events if not event.code.endswith("_PT")]
+    events = [event for event in events if event.is_state]
     # Within a conversation the stage decides, since clocks differ and times can be equal.
     reached = {
         (event.point, event.conversation_id): _get_stage(event)
@@ -154,6 +216,9 @@ def find_states(events: Sequence[Event]) -> dict[tuple[str, str], Event]:
         before = states.get((event.member, event.point))
         # A list that lacks an ended point only confirms the end, and does not name its day.
         is_repeat = before and before.code in ENDINGS and before.last_day and event.is_missing
+        # A list need not have a participation that has yet to begin.
+        if before and before.code in LISTS and before.first_day and event.is_missing:
+            is_repeat = before.first_day > event.time.date()
         # The answer "already registered" to a second request leaves the first one in force.
         if before and _ALREADY_REGISTERED in event.responses and event.code in REJECTIONS:
             is_repeat = before.code in _REGISTERED and not before.is_missing

@@ -1,10 +1,11 @@
-"""Outgoing messages: ebUtilities CMRequest 01.30, CPRequest 01.12 and CMRevoke 01.10."""
+"""Outgoing messages: CMRequest 01.30, CPRequest 01.12, CMRevoke 01.10, ECMPList 01.20."""
 
 from __future__ import annotations
 
 import zlib
 from base64 import b32encode
 from datetime import date, datetime, time, timedelta
+from decimal import Decimal
 from email.message import EmailMessage
 from email.policy import SMTP
 from email.utils import make_msgid
@@ -13,9 +14,18 @@ from secrets import randbelow
 from typing import TYPE_CHECKING, NamedTuple
 from zoneinfo import ZoneInfo
 
-from gridpact.community.eda.events import REGISTER, REQUEST_DATA, REVOKE
+from gridpact.community.eda.events import (
+    CHANGE_FACTOR,
+    OPEN_END,
+    REGISTER,
+    REQUEST_DATA,
+    REQUEST_LIST,
+    REVOKE,
+)
+from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
+    from gridpact.community.eda.events import Event
     from gridpact.community.member_types import Holding
     from gridpact.community.settings import Eda
 
@@ -25,7 +35,10 @@ _SCHEMAS = {
     REGISTER: ("CMRequest", "customerconsent/cmrequest/01p30", "01.30"),
     REQUEST_DATA: ("CPRequest", "customerprocesses/cprequest/01p12", "01.12"),
     REVOKE: ("CMRevoke", "customerconsent/cmrevoke/01p10", "01.10"),
+    REQUEST_LIST: ("CPRequest", "customerprocesses/cprequest/01p12", "01.12"),
+    CHANGE_FACTOR: ("ECMPList", "customerprocesses/ecmplist/01p20", "01.20"),
 }
+_DATA_TYPE = "EnergyCommunityRegistration"
 
 
 class Draft(NamedTuple):
@@ -34,6 +47,7 @@ class Draft(NamedTuple):
     code: str
     member: str
     point: str
+    """The metering point, or the community id in a request for the participation list."""
     holding: Holding
     first_day: date | None
     last_day: date | None
@@ -41,16 +55,55 @@ class Draft(NamedTuple):
     eda: Eda
     mode: str
     """`PROD`, or `SIMU` in a rehearsal."""
-
-    @property
-    def operator(self) -> str:
-        """The grid operator's id, with which its metering points begin."""
-        return self.eda.operator_id or self.point[:8]
+    operator: str
+    """The grid operator's id."""
+    community_id: str
+    listing: Event | None
+    """The metering point's entry in a participation list, which a change of its factor repeats."""
 
     @property
     def recipient(self) -> str:
         """The grid operator's address at EDA's e-mail gateway."""
         return f"{self.operator}@{DOMAIN}"
+
+    def describe(self) -> Message:
+        """Return the request in words."""
+        holding, first, last = self.holding, self.first_day or "", self.last_day or ""
+        request = {
+            REGISTER: Message(
+                "Register {point} for {direction} in the community {community} from {first}, with "
+                "a participation factor of {percent} %.",
+                point=self.point,
+                direction=Message("consumption") if holding.takes else Message("generation"),
+                community=self.community_id,
+                first=first,
+                percent=holding.percent,
+            ),
+            REQUEST_DATA: Message(
+                "Send the readings of {point} from {first} to {last}.",
+                point=self.point,
+                first=first,
+                last=last,
+            ),
+            REVOKE: Message("End the consent for {point} on {last}.", point=self.point, last=last),
+            REQUEST_LIST: Message(
+                "Send today's participation list of the community {community}.",
+                community=self.community_id,
+            ),
+            CHANGE_FACTOR: Message(
+                "Change the participation factor of {point} to {percent} % from {first}, as in "
+                "the member table.",
+                point=self.point,
+                percent=holding.percent,
+                first=first,
+            ),
+        }[self.code]
+        share: Message | str = ""
+        if self.code == REGISTER and holding.share_ppm and holding.takes:
+            percent = Decimal(holding.share_ppm) / 10_000
+            share = Message("Its fixed share is {share} %.", share=percent)
+        head = Message("Request to {address}:", address=self.recipient)
+        return join_messages(" ", head, request, share)
 
 
 def make_message_id(participant_id: str, now: datetime) -> str:
@@ -81,6 +134,7 @@ def write_request(draft: Draft, message_id: str, now: datetime) -> bytes:
         for role, address in (("Sender", draft.eda.participant_id), ("Receiver", draft.operator))
     )
     created = _write("ct", DocumentCreationDateTime=now.isoformat(timespec="seconds"))
+    prefix = "cp" if root == "ECMPList" else "ct"  # Only this schema declares the ids itself.
     return f"""<?xml version="1.0" encoding="UTF-8"?>
 <cp:{root} xmlns:cp="{_SCHEMATA}/{namespace}"
  xmlns:ct="{_SCHEMATA}/customerprocesses/common/types/01p20">
@@ -90,7 +144,7 @@ def write_request(draft: Draft, message_id: str, now: datetime) -> bytes:
 {_write("ct", Sector="01")}{_write("cp", MessageCode=draft.code)}
 </cp:MarketParticipantDirectory>
 <cp:ProcessDirectory>
-{_write("ct", MessageId=message_id, ConversationId=message_id)}
+{_write(prefix, MessageId=message_id, ConversationId=message_id)}
 {_write_process(draft, message_id, now.date())}
 </cp:ProcessDirectory>
 </cp:{root}>
@@ -104,15 +158,19 @@ def build_mail(draft: Draft, message_id: str, now: datetime) -> EmailMessage:
         REGISTER: eda.register_process,
         REQUEST_DATA: eda.data_process,
         REVOKE: eda.revoke_process,
+        REQUEST_LIST: eda.list_process,
+        CHANGE_FACTOR: eda.factor_process,
     }[draft.code]
-    # The gateway reads the subject, so it must stay on one line.
-    mail = EmailMessage(SMTP.clone(cte_type="7bit", max_line_length=120))
+    # RFC 2045, section 6.8, limits the lines of Base64.
+    mail = EmailMessage(SMTP.clone(cte_type="7bit", max_line_length=76))
     mail["From"], mail["To"] = f"{eda.participant_id}@{DOMAIN}", draft.recipient
     mail["Subject"] = f"[{process} MessageId={message_id}]"
     mail["Date"], mail["Message-ID"] = now, make_msgid(domain=DOMAIN)
     mail.set_content(draft.code)
     xml = write_request(draft, message_id, now)
     mail.add_attachment(xml, "application", "xml", filename=f"{message_id}.xml")
+    # The gateway reads the subject, so it must stay on one line. The parts are already encoded.
+    mail.policy = mail.policy.clone(max_line_length=120)
     return mail
 
 
@@ -127,23 +185,37 @@ def _write_process(draft: Draft, message_id: str, today: date) -> str:
             ReasonKey=0,  # This key stands for the reason that follows as text.
             Reason="Ende der Teilnahme",
         )
-    if draft.code == REQUEST_DATA and draft.first_day and draft.last_day:
+    if draft.code in {REQUEST_DATA, REQUEST_LIST}:
         start, end = (
             datetime.combine(day, time(), ZONE).isoformat()
-            for day in (draft.first_day, draft.last_day + timedelta(1))
+            for day in (draft.first_day or today, (draft.last_day or today) + timedelta(1))
         )
         span = _write("cp", DateTimeFrom=start, DateTimeTo=end, AssumptionOfCosts="false")
         head = _write("ct", ProcessDate=today, MeteringPoint=point)
         return f"{head}<cp:Extension>{span}</cp:Extension>"
+    direction = "CONSUMPTION" if holding.takes else "GENERATION"
+    if draft.code == CHANGE_FACTOR and draft.listing:
+        terms = _write(
+            "cp",
+            DateFrom=draft.first_day,
+            DateTo=draft.listing.last_day or OPEN_END,
+            EnergyDirection=direction,
+            ECPartFact=holding.percent,
+            DataType=_DATA_TYPE,
+            DateActivate=draft.listing.first_day,
+        )
+        head = _write("cp", ProcessDate=draft.first_day, ECID=draft.community_id)
+        row = f"{_write('cp', MeteringPoint=point)}<cp:MPTimeData>{terms}</cp:MPTimeData>"
+        return f"{head}<cp:MPListData>{row}</cp:MPListData>"
     percent, rest = divmod(holding.share_ppm, 10_000)
     details = _write(
         "cp",
-        ReqDatType="EnergyCommunityRegistration",
+        ReqDatType=_DATA_TYPE,
         DateFrom=draft.first_day,
-        ECID=draft.eda.community_id,
+        ECID=draft.community_id,
         ECPartFact=holding.percent,
         ECShare=f"{percent}.{rest:04}" if holding.share_ppm and holding.takes else None,
-        EnergyDirection="CONSUMPTION" if holding.takes else "GENERATION",
+        EnergyDirection=direction,
     )
     request_id = derive_request_id(message_id)
     head = _write("cp", ProcessDate=today, MeteringPoint=point, CMRequestId=request_id)

@@ -99,9 +99,8 @@ def list_cancellation_files(paths: Sequence[Path]) -> list[Path]:
 
 
 def read_own_ids(office: Office) -> set[str]:
-    """Return the community's id from the settings, or else the ids of the imported messages."""
-    own = office.settings.eda.community_id
-    return {own} if own else set(read_list(office.folder / COMMUNITY_IDS, str))
+    """Return the community's ids from the settings, or else those of the imported messages."""
+    return set(office.settings.eda.community_ids or read_list(office.folder / COMMUNITY_IDS, str))
 
 
 def is_foreign(community: str, own_ids: Collection[str]) -> bool:
@@ -112,12 +111,12 @@ def is_foreign(community: str, own_ids: Collection[str]) -> bool:
 def describe_other_communities(office: Office, ids: set[str]) -> Iterator[Message]:
     """Warn of community ids that differ from the community's own, or from each other."""
     known = read_own_ids(office)
-    if ids - known and office.settings.eda.community_id:
+    if ids - known and office.settings.eda.community_ids:
         yield Message(
-            "The messages name the energy community {ids}, but the community ID in the settings "
-            "is {own}. Import only your own messages, or correct the setting.",
+            "The messages name the energy community {ids}, but the settings have only {own}. "
+            "Import only your own messages, or add the ID to the settings if it is yours too.",
             ids=", ".join(sorted(ids - known)),
-            own=office.settings.eda.community_id,
+            own=", ".join(sorted(known)),
         )
     elif ids - known and len(ids | known) > 1:
         yield Message(

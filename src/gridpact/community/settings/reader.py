@@ -165,14 +165,17 @@ def _check_eda(eda: Eda) -> Iterator[tuple[str, Message]]:
         ("register_process", process, Eda().register_process),
         ("data_process", process, Eda().data_process),
         ("revoke_process", process, Eda().revoke_process),
+        ("list_process", process, Eda().list_process),
+        ("factor_process", process, Eda().factor_process),
     ):
-        if eda.participant_id and not re.fullmatch(pattern, value := getattr(eda, key)):
-            message = Message(
-                "{value} does not have the form of {sample}; correct it",
-                value=repr(value),
-                sample=sample,
-            )
-            yield f"eda.{key}", message
+        for value in (eda.community_ids or [""]) if key == "community_id" else [getattr(eda, key)]:
+            if eda.participant_id and not re.fullmatch(pattern, value):
+                message = Message(
+                    "{value} does not have the form of {sample}; correct it",
+                    value=repr(value),
+                    sample=sample,
+                )
+                yield f"eda.{key}", message
 
 
 def _check_parent(address: str) -> Iterator[tuple[str, Message]]:

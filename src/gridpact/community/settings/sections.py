@@ -79,8 +79,8 @@ class Eda(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
 
     participant_id: str = ""
     """The community's market participant id, such as RC100123; without it, EDA is not used."""
-    community_id: str = ""
-    """The community's id at the grid operator (Gemeinschafts-ID)."""
+    community_id: str | list[str] = ""
+    """The community's id at the grid operator (Gemeinschafts-ID), or a list of its ids."""
     operator_id: str = ""
     """The grid operator's id; by default the first eight characters of the metering point."""
     smtp_port: Annotated[int, Meta(ge=1, le=65_535)] = 587
@@ -91,6 +91,18 @@ class Eda(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Process and version in the subject of a request for readings."""
     revoke_process: str = "CM_REV_SP_01.30"
     """Process and version in the subject of a revocation."""
+    list_process: str = "EC_PODLIST_02.10"
+    """Process and version in the subject of a request for the participation list."""
+    factor_process: str = "EC_PRTFACT_CHANGE_01.10"
+    """Process and version in the subject of a change of the participation factor."""
+
+    @property
+    def community_ids(self) -> list[str]:
+        """The community's ids, each of them once."""
+        ids = [self.community_id] if isinstance(self.community_id, str) else self.community_id
+        # EDA writes its ids in capitals, whereas a Swiss id is compared as it is.
+        ids = [name.upper() if name[:2].upper() == "AT" else name for name in ids if name]
+        return list(dict.fromkeys(ids))
 
 
 class ContractSettings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):

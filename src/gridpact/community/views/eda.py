@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from datetime import date
+from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
+from gridpact.community import clock
 from gridpact.community.eda.answers import normalize_point
 from gridpact.community.eda.events import (
     ENDINGS,
     LISTS,
-    REJECTIONS,
     Event,
+    drop_other_lists,
     find_states,
     read_events,
 )
@@ -18,15 +19,20 @@ from gridpact.community.findings import Finding, Level
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-    from pathlib import Path
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from gridpact.community.member_types import Holding, Person
+    from gridpact.community.office import Office
+
+_REJECTION_SHOWN = timedelta(days=14)
+"""The request may be repeated in EDA's portal, so no message need ever end its warning."""
 
 
-def read_point_states(folder: Path, people: Iterable[Person]) -> dict[tuple[str, str], Event]:
+def read_point_states(office: Office, people: Iterable[Person]) -> dict[tuple[str, str], Event]:
     """Return the latest event by member's id and metering point, spelled as in the table."""
-    states = find_states(read_events(folder))
+    states = find_states(
+        drop_other_lists(read_events(office.folder), office.settings.eda.community_ids)
+    )
     return {
         (person.id, holding.point): event
         for person in (people if states else ())
@@ -35,14 +41,14 @@ def read_point_states(folder: Path, people: Iterable[Person]) -> dict[tuple[str,
     }
 
 
-def check_points(folder: Path, people: Sequence[Person]) -> list[Finding]:
+def check_points(office: Office, people: Sequence[Person]) -> list[Finding]:
     """Warn of rejections, and of states that the member table contradicts."""
     members, findings = {person.id: person.member for person in people}, []
-    for (member_id, point), event in read_point_states(folder, people).items():
+    for (member_id, point), event in read_point_states(office, people).items():
         member = members[member_id]
         holdings = [holding for holding in member.points if holding.point == point]
         is_closed = all(holding.state in {"refused", "left"} for holding in holdings)
-        if event.code in REJECTIONS and not is_closed:
+        if event.is_rejection and not is_closed:
             code, advice = "eda_rejected", Message("Send a new request, or edit the member.")
         elif _contradicts(event, [holding for holding in holdings if holding.takes_part]):
             code, advice = "eda_differs", Message("The member table differs. Edit the member.")
@@ -56,7 +62,22 @@ def check_points(folder: Path, people: Sequence[Person]) -> list[Finding]:
             advice=advice,
         )
         findings.append(Finding(code, Level.WARNING, text))
-    return findings
+    return [*findings, *_check_other_requests(office, members.keys())]
+
+
+def _check_other_requests(office: Office, member_ids: Collection[str]) -> Iterator[Finding]:
+    """Warn of recent rejections of requests for readings, a list or a factor, until a new one."""
+    events = [event for event in read_events(office.folder) if not event.is_state]
+    latest = {(event.point, event.code): event for event in events if event.is_request}
+    since = clock.now(office) - _REJECTION_SHOWN
+    recent = {request.conversation_id for request in latest.values() if request.time > since}
+    for event in events:
+        is_own = not event.member or event.member in member_ids
+        if event.is_rejection and event.conversation_id in recent and is_own:
+            text = Message(
+                "{point}: {state}. Send a new request.", point=event.point, state=event.describe()
+            )
+            yield Finding("eda_rejected", Level.WARNING, text)
 
 
 def _contradicts(event: Event, billed: Sequence[Holding]) -> bool:

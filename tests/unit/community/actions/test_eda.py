@@ -1,6 +1,6 @@
 """EDA requests, the grid operator's answers, and the states that follow."""
 
-from datetime import date
+from datetime import date, datetime, timedelta
 from email import message_from_bytes, policy
 from threading import Thread
 from xml.etree.ElementTree import fromstring
@@ -8,7 +8,7 @@ from xml.etree.ElementTree import fromstring
 import pytest
 from tests.support.community_folder import ADA, BEN, BOOKED, SUN, TABLE, join
 from tests.support.mail_server import PASSWORD, USER, MailServer, Session
-from tests.support.mailbox_cases import COMMUNITY_ID, PARTICIPANT, set_eda
+from tests.support.mailbox_cases import COMMUNITY_ID, PARTICIPANT, set_eda, set_table
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
 
@@ -17,9 +17,11 @@ from gridpact.community.actions.eda import SendEdaRequest
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
 from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.readings import ProcessInbox
+from gridpact.community.eda import limits
 from gridpact.community.eda.events import EVENTS, find_states, read_events
+from gridpact.community.eda.requests import ZONE
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import SETTINGS
+from gridpact.community.office import SETTINGS, Office
 from gridpact.community.readings.inbox import describe_held_days, list_held
 from gridpact.community.views.eda import check_points
 from gridpact.community.views.member_export import export_member
@@ -28,6 +30,7 @@ from gridpact.core.text.translation import DayRange
 
 LATER = date(2027, 2, 1)
 REGISTER = SendEdaRequest("register", ADA, LATER)
+SECOND_ID = f"{COMMUNITY_ID[:-1]}2"
 
 
 @pytest.fixture
@@ -80,6 +83,17 @@ def write_list(code, *points, day=1):
     return write_answer("ECMPList", code, f"<ECID>{COMMUNITY_ID}</ECID>{rows}", day)
 
 
+def write_gateway_error(message_id):
+    return (
+        f"<EDASendError><MailSubject>[EC_PODLIST MessageId={message_id.lower()}]</MailSubject>"
+        "<ReasonText>Schema\n  &lt;b&gt;inactive</ReasonText></EDASendError>"
+    )
+
+
+def list_codes(community, action):
+    return [finding.code for finding in community.plan(action).findings]
+
+
 def receive(community, *messages):
     (inbox := community.folder / "inbox").mkdir(exist_ok=True)
     for number, text in enumerate(messages):
@@ -92,7 +106,7 @@ def get_state(community, member="m1", point=ADA):
 
 
 def list_warnings(community):
-    findings = check_points(community.folder, read_people(community.folder))
+    findings = check_points(Office.open(community.folder), read_people(community.folder))
     return [(finding.code, finding.values["point"]) for finding in findings]
 
 
@@ -108,6 +122,8 @@ def test_a_point_is_registered_and_revoked_whatever_the_order_of_the_answers(com
     mail, values = read_sent(server)
     assert (mail["To"], mail["From"]) == ("AT000000@edanet.at", f"{PARTICIPANT}@edanet.at")
     assert mail["Subject"] == f"[EC_REQ_ONL_02.40 MessageId={sent}]"
+    assert f"Subject: {mail['Subject']}".encode() in server.taken[-1].splitlines()
+    assert max(map(len, next(mail.iter_attachments()).get_payload().splitlines())) == 76
     names = "ConversationId", "MeteringPoint", "DateFrom", "ECID", "EnergyDirection"
     assert [values[name] for name in names] == [sent, ADA, str(LATER), COMMUNITY_ID, "CONSUMPTION"]
     assert get_state(community).code == "ANFORDERUNG_ECON"
@@ -260,3 +276,119 @@ def test_a_sent_request_is_no_failure_if_the_server_ends_with_an_error(community
 def test_the_commands_name_the_wrong_value_and_no_field(community):
     result = call("community", "eda", "register", community.folder, ADA, "--from", "2026-02-01")
     assert ("February" in result.err, "first_day" in result.err) == (True, False)
+
+
+def test_the_gateways_error_is_recorded_on_its_request(community):
+    report = write_gateway_error(community.apply(REGISTER).result)
+    assert receive(community, report, report) == ["eda_gateway_error"] * 2
+    (event,) = read_events(community.folder)
+    assert (event.code, event.gateway_error) == ("ANFORDERUNG_ECON", "Schema <b>inactive")
+    assert (list_warnings(community), list_held(community.folder)) == ([("eda_rejected", ADA)], [])
+    assert list_codes(community, REGISTER) == ["eda_request"]
+    community.apply(REGISTER)
+    assert list_warnings(community) == []
+    assert receive(community, write_gateway_error("RC1")) == ["eda_answer_unused"]
+    assert [held.reason for held in list_held(community.folder)] == ["eda"]
+
+
+def test_a_rejected_request_for_readings_is_shown_for_two_weeks(community, monkeypatch):
+    request = SendEdaRequest("request-data", SUN, date(2026, 11, 1), date(2026, 11, 1))
+    receive(community, write_gateway_error(community.apply(request).result))
+    assert list_warnings(community) == [("eda_rejected", SUN)]
+    later = read_events(community.folder)[0].time + timedelta(14)
+    monkeypatch.setattr("gridpact.community.clock.now", lambda *_: later)
+    assert list_warnings(community) == []
+
+
+def test_the_last_day_of_2099_is_an_open_end(community):
+    receive(community, write_list("SENDEN_ECP", ADA, SUN).replace("9999-", "2099-"))
+    assert (get_state(community).last_day, list_warnings(community)) == (None, [])
+    path = community.folder / EVENTS  # as an earlier release has stored it
+    path.write_text(
+        path.read_text().replace('"first_day"', '"last_day": "2099-12-31", "first_day"')
+    )
+    assert list_warnings(community) == []
+
+
+def test_a_request_has_a_window_of_days():
+    def accepts(code, first=None, last=None):
+        return not list(limits.check_days(code, first, last, BOOKED))
+
+    # Christmas Day, New Year's Day and Epiphany are weekdays, so 30 working days end on 2 February.
+    days = BOOKED - timedelta(1), BOOKED, BOOKED + timedelta(1), date(2027, 2, 2), date(2027, 2, 3)
+    assert [accepts("ANFORDERUNG_ECON", day) for day in days] == [0, 0, 1, 1, 0]
+    assert [accepts("AUFHEBUNG_CCMS", last=day) for day in days] == [0, 1, 1, 1, 0]
+    assert [accepts("ANFORDERUNG_CPF", day) for day in days] == [0, 0, 1, 0, 0]
+
+
+def test_a_factor_is_changed_in_office_hours():
+    times = (17, 8), (17, 9), (17, 16), (17, 17), (19, 12), (25, 12)
+    findings = [
+        list(
+            limits.check_sending("ANFORDERUNG_CPF", {}, [], datetime(2026, 12, *time, tzinfo=ZONE))
+        )
+        for time in times
+    ]
+    assert list(map(len, findings)) == [1, 0, 0, 1, 1, 1]
+
+
+def test_points_and_todays_requests_count_towards_the_daily_limit(community, monkeypatch):
+    now = datetime(2026, 12, 17, 12, tzinfo=ZONE)
+    monkeypatch.setattr("gridpact.community.clock.now", lambda *_: now)
+    monkeypatch.setattr(limits, "MESSAGES_NEAR_MAX", 6)
+    assert "eda_daily_limit" not in list_codes(community, REGISTER)
+    community.apply(REGISTER)
+    assert "eda_daily_limit" in list_codes(community, REGISTER)
+    now += timedelta(1)
+    assert "eda_daily_limit" not in list_codes(community, REGISTER)
+
+
+def test_the_list_is_requested_and_then_a_factor_is_changed(office, community, server):
+    rows = f"Ada Moser;{ADA};Verbrauch;40\nSun GmbH;{SUN};Erzeugung;100\n"
+    join(office, f"Name;Zählpunkt;Richtung;Teilnahmefaktor\n{rows}")
+    change, request = SendEdaRequest("change-factor", ADA), SendEdaRequest("request-list")
+    with pytest.raises(InputError):  # Only a list has the day on which the participation began.
+        community.plan(change)
+    sent = community.apply(request).result
+    receive(community, write_notification("ABLEHNUNG_ECP", 181, 1, sent))
+    assert list_warnings(community) == [("eda_rejected", COMMUNITY_ID)]
+    assert call("community", "eda", "request-list", community.folder, "--yes").code == 0
+    mail, values = read_sent(server)
+    assert (mail["To"], values["MeteringPoint"]) == ("AT000000@edanet.at", COMMUNITY_ID)
+    answer = write_list("SENDEN_ECP", ADA, SUN, day=2).replace(">C1<", f">{values['MessageId']}<")
+    receive(community, answer, write_list("SENDEN_ECP", ADA, SUN, day=3))
+    assert (list_codes(community, request), list_warnings(community)) == (["eda_request"], [])
+
+    assert call("community", "eda", "change-factor", community.folder, ADA, "--yes").code == 0
+    _, values = read_sent(server)
+    names = "ECID", "ECPartFact", "DateFrom", "DateActivate"
+    assert [values[name] for name in names] == [COMMUNITY_ID, "40", "2026-12-18", "2019-05-01"]
+    receive(community, write_notification("ABLEHNUNG_CPF", 188, 4, values["MessageId"]))
+    assert list_warnings(community) == [("eda_rejected", ADA)]
+    sent = community.apply(change).result
+    receive(community, write_list("ANTWORT_CPF", ADA, day=5).replace(">C1<", f">{sent}<"))
+    assert "eda_request_pending" not in list_codes(community, change)
+    assert (get_state(community).code, list_warnings(community)) == ("SENDEN_ECP", [])
+
+
+def test_each_community_id_has_its_own_list_and_requests(community, server):
+    def write_second(*points, day):
+        return write_list("SENDEN_ECP", *points, day=day).replace(COMMUNITY_ID, SECOND_ID)
+
+    with clicking(community.folder) as client:
+        set_table(community.folder, "eda", community_id=[COMMUNITY_ID, SECOND_ID.lower()])
+        assert f'value="{SECOND_ID}"' in client.get("/office/members/m1/eda").text
+    for chosen in ("", f"{COMMUNITY_ID[:-1]}3"):
+        with pytest.raises(InputError):
+            community.plan(SendEdaRequest("register", ADA, LATER, community_id=chosen))
+    receive(community, write_list("SENDEN_ECP", ADA))
+    assert list_warnings(community) == []  # The other point may be on the second list.
+    receive(community, write_second(day=2))
+    assert list_warnings(community) == [("eda_differs", SUN)]
+    receive(community, write_second(SUN, day=3), write_list("SENDEN_ECP", ADA, day=4))
+    assert list_warnings(community) == []
+    community.apply(SendEdaRequest("change-factor", SUN))
+    assert read_sent(server)[1]["ECID"] == SECOND_ID
+    options = "--from", LATER, "--community-id", SECOND_ID, "--yes"
+    assert call("community", "eda", "register", community.folder, ADA, *options).code == 0
+    assert read_sent(server)[1]["ECID"] == SECOND_ID

@@ -27,6 +27,9 @@ eda = typer.Typer(
 Point = Annotated[str, typer.Argument(help="A metering point of the member table.")]
 First = Annotated[datetime, typer.Option("--from", formats=["%Y-%m-%d"], help="The first day.")]
 Last = Annotated[datetime, typer.Option("--to", formats=["%Y-%m-%d"], help="The last day.")]
+CommunityId = Annotated[
+    str, typer.Option("--community-id", metavar="ID", help="One of several community IDs.")
+]
 Yes = Annotated[bool, typer.Option("--yes", help="Send the request without asking.")]
 
 
@@ -36,6 +39,7 @@ def register(
     folder: Folder,
     point: Point,
     first: First,
+    community_id: CommunityId = "",
     yes: Yes = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
@@ -44,7 +48,8 @@ def register(
 
     Example: `gridpact community eda register sonnfeld POINT --from 2027-02-01`
     """
-    _send(command, folder, passphrase_file, ("register", point, first, None), yes, as_json)
+    request = "register", point, first, None
+    _send(command, folder, passphrase_file, request, yes, as_json, community_id)
 
 
 @eda.command()
@@ -82,6 +87,42 @@ def revoke(
     _send(command, folder, passphrase_file, ("revoke", point, None, last), yes, as_json)
 
 
+@eda.command()
+def change_factor(
+    command: typer.Context,
+    folder: Folder,
+    point: Point,
+    yes: Yes = False,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Send the participation factor that the member table gives a metering point for tomorrow.
+
+    Example: `gridpact community eda change-factor sonnfeld POINT`
+    """
+    _send(command, folder, passphrase_file, ("change-factor", point, None, None), yes, as_json)
+
+
+@eda.command()
+def request_list(
+    command: typer.Context,
+    folder: Folder,
+    point: Annotated[
+        str, typer.Argument(help="With several grid operators, a metering point of the one to ask.")
+    ] = "",
+    community_id: CommunityId = "",
+    yes: Yes = False,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Ask the grid operator for the participation list, to compare it with the member table.
+
+    Example: `gridpact community eda request-list sonnfeld`
+    """
+    request = "request-list", point, None, None
+    _send(command, folder, passphrase_file, request, yes, as_json, community_id)
+
+
 @eda.command(name="list")
 def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None:
     """List the sent and received messages by metering point, the oldest first.
@@ -93,9 +134,9 @@ def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None
     from gridpact.community.views.eda import check_points
 
     output = JsonOutput(command, as_json)
-    open_office(folder)
+    office = open_office(folder)
     events = sorted(read_events(folder), key=lambda event: event.point)
-    findings = check_points(folder, read_people(folder))
+    findings = check_points(office, read_people(folder))
     for event in events:
         typer.echo(f"{event.point}  {event.time:%Y-%m-%d %H:%M}  {event.describe()}")
     if not events:
@@ -112,20 +153,23 @@ def _send(
     request: tuple[Process, str, datetime | None, datetime | None],
     yes: bool,
     as_json: bool,
+    community_id: str = "",
 ) -> None:
     from gridpact.community.actions.eda import SendEdaRequest
 
     output, (process, point, first, last) = JsonOutput(command, as_json), request
-    action = SendEdaRequest(
-        process, point, first.date() if first else None, last.date() if last else None
-    )
+    days = first.date() if first else None, last.date() if last else None
+    action = SendEdaRequest(process, point, *days, community_id=community_id)
     # There is no progress bar, because it would draw over the prompt for the passphrase.
     runner = Runner(command, folder, passphrase_file, quiet=True)
     try:
         plan = runner.plan(action)
     except InputError as error:  # The messages show the values, so they need no field names.
+        option = {"community_id": "--community-id"}
         problems = [
-            Problem("", item.message_source, item.code) if hasattr(action, item.where) else item
+            Problem(option.get(item.where, ""), item.message_source, item.code)
+            if hasattr(action, item.where)
+            else item
             for item in error.problems
         ]
         raise InputError(problems) from error

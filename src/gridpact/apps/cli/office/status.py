@@ -46,7 +46,7 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
 
 def _print_state(snapshot: Snapshot) -> None:
     from gridpact.community.demo_guard import is_demo
-    from gridpact.community.mailbox.state import check_mailbox, read_state
+    from gridpact.community.mailbox.state import check_mailbox, describe_ignored, read_state
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.office import command_line
@@ -96,9 +96,12 @@ def _print_state(snapshot: Snapshot) -> None:
         typer.echo(f"! {finding}")
     mailbox = office.settings.mailbox
     if mailbox.server:
-        fetched = read_state(folder, mailbox).fetched
+        state = read_state(folder, mailbox)
+        fetched = state.fetched
         typer.echo(f"mailbox last read: {f'{fetched:%Y-%m-%d %H:%M}' if fetched else 'never'}")
-    for finding in (*check_mailbox(folder, mailbox), *check_points(folder, members)):
+        for note in describe_ignored(state.ignored, len(state.unlisted)):
+            typer.echo(str(note))
+    for finding in (*check_mailbox(folder, mailbox), *check_points(office, members)):
         typer.echo(f"! {finding}")
     copies = describe_copy(folder)
     if not (copies or is_demo(folder) or office.is_rehearsal):

@@ -72,7 +72,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         details=describe(format_details(member, standing.site)),
         points=[(holding, describe(format_point(member, holding))) for holding in member.points],
         has_eda=bool(office.settings.eda.participant_id),
-        eda_states=read_point_states(office.folder, [person]),
+        eda_states=read_point_states(office, [person]),
         can_end=any(h.last_day == LAST_DATE and h.state != "refused" for h in member.points),
         year=year,
         years=years,

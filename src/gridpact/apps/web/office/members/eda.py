@@ -26,8 +26,10 @@ _PROCESSES = {
     "register": Message("Register the metering point"),
     "request-data": Message("Request missing readings"),
     "revoke": Message("Revoke the participation"),
+    "change-factor": Message("Send tomorrow's participation factor"),
+    "request-list": Message("Request the participation list"),
 }
-_FIELDS = ("process", "point", "first_day", "last_day")
+_FIELDS = ("process", "point", "first_day", "last_day", "community_id")
 
 
 @get("/members/{member_id:str}/eda", sync_to_thread=True)
@@ -45,6 +47,7 @@ def send_request(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
         form.read_choice("point", [holding.point for holding in person.member.points]),
         form.read_date("first_day"),
         form.read_date("last_day"),
+        community_id=form.read_text("community_id"),
     )
     if not form.is_valid:
         return _render(request, member_id, form)
@@ -53,7 +56,7 @@ def send_request(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
     except InputError as error:
         form.add_problems(error, {name: name for name in _FIELDS})
         return _render(request, member_id, form)
-    if plan.member != member_id:
+    if plan.member not in {"", member_id}:
         form.reject("point", Message("Another member has taken over this metering point."))
         return _render(request, member_id, form)
     if seen := form.values.get("digest"):
@@ -65,7 +68,7 @@ def _render(
     request: WebRequest, member_id: str, form: Form, plan: Plan[Any] | None = None
 ) -> Response[str]:
     snapshot, person = find_member(request, member_id)
-    folder = snapshot.office.folder
+    office = snapshot.office
     return render(
         request,
         "office/members/eda.html",
@@ -76,8 +79,11 @@ def _render(
         fields=_FIELDS,
         processes=_PROCESSES,
         points={holding.point: holding.point for holding in person.member.points},
-        events=read_events(folder, member_id)[::-1],
-        findings=check_points(folder, [person]),
+        community_ids={name: name for name in office.settings.eda.community_ids},
+        events=[
+            item for item in read_events(office.folder)[::-1] if item.member in {"", member_id}
+        ],
+        findings=check_points(office, [person]),
         request_id=derive_request_id,
     )
 

@@ -65,7 +65,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     if findings := check_mailbox(office.folder, office.settings.mailbox):
         title, action = Message("E-mail was not fetched"), Message("Check mailbox")
         tasks.append(Task(title, findings[0].message, action, "/office/settings/mailbox", "mail"))
-    if findings := check_points(office.folder, snapshot.members):
+    if findings := check_points(office, snapshot.members):
         title, action = Message("Answers of the grid operator"), Message("Check members")
         tasks.append(Task(title, findings[0].message, action, "/office/members", "people"))
     return tasks

@@ -70,6 +70,22 @@ class TextList:
 
 
 @dataclass(frozen=True, slots=True)
+class IdList:
+    """Ids in capital letters, one on each line. A single id is stored as a text."""
+
+    kind: ClassVar[str] = "lines"
+
+    def show(self, value: str | list[str], translator: Translator) -> str:
+        """Return the lines."""
+        return value if isinstance(value, str) else "\n".join(value)
+
+    def read(self, form: Form, name: str) -> str | list[str]:
+        """Return the id, or the list of several."""
+        ids = [line.upper() for line in TextList().read(form, name)]
+        return ids if len(ids) > 1 else "".join(ids)
+
+
+@dataclass(frozen=True, slots=True)
 class Number:
     """A number within limits."""
 

@@ -11,7 +11,7 @@ from litestar import Response, get, post
 from gridpact.apps.web.actions import start
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.community_fields import HOST
-from gridpact.apps.web.office.settings.controls import Number, Text, TextList
+from gridpact.apps.web.office.settings.controls import IdList, Number, Text, TextList
 from gridpact.apps.web.office.settings.editing import (
     PATH,
     begin_saving,
@@ -24,7 +24,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.mailbox import FetchMail
 from gridpact.community.demo_guard import require_real
 from gridpact.community.mail_password import has_mail_password
-from gridpact.community.mailbox.state import check_mailbox, read_state
+from gridpact.community.mailbox.state import check_mailbox, describe_ignored, read_state
 from gridpact.community.settings import SENDER_PATTERN
 from gridpact.core.text.translation import Message
 
@@ -82,7 +82,12 @@ EDA = Group(
             _ID,
             Message("Such as RC100123. Leave it empty if you do not use EDA by e-mail."),
         ),
-        Field("eda.community_id", Message("Community ID"), _ID),
+        Field(
+            "eda.community_id",
+            Message("Community ID"),
+            IdList(),
+            Message("If you have several, enter one on each line."),
+        ),
         Field(
             "eda.operator_id",
             Message("Grid operator's ID"),
@@ -98,6 +103,8 @@ EDA = Group(
         Field("eda.register_process", Message("Process for registrations"), _ID, _VERSION),
         Field("eda.data_process", Message("Process for missing readings"), _ID, _VERSION),
         Field("eda.revoke_process", Message("Process for revocations"), _ID, _VERSION),
+        Field("eda.list_process", Message("Process for the participation list"), _ID, _VERSION),
+        Field("eda.factor_process", Message("Process for participation factors"), _ID, _VERSION),
     ),
     Message(
         "Requests are sent from the account above. No real grid operator has answered one yet."
@@ -150,6 +157,8 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
     context = get_context(request)
     form.values = fill_form(context, [GROUP, EDA]).values | form.values
     folder, mailbox = context.folder.path, context.community.read().office.settings.mailbox
+    state = read_state(folder, mailbox)
+    notes = describe_ignored(state.ignored, len(state.unlisted))
     return render_tab(
         request,
         "mailbox",
@@ -157,6 +166,6 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
         group=GROUP,
         eda=EDA,
         has_password=has_mail_password(folder, mailbox),
-        fetched=read_state(folder, mailbox).fetched,
-        findings=check_mailbox(folder, mailbox),
+        fetched=state.fetched,
+        findings=[*check_mailbox(folder, mailbox), *notes],
     )
