@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.banking.statements import read_statements
 from gridpact.community.database.bank import PENDING, State, save_refund
 from gridpact.community.database.connection import write_database
+from gridpact.community.database.statements import read_mappings
 from gridpact.community.findings import Finding
 from gridpact.community.payments import reassignment
 from gridpact.community.payments.lost_batches import find_lost_batches
@@ -99,6 +100,14 @@ class Draft:
     def has_news(self) -> bool:
         """Whether committing would store anything."""
         return self.books.entries != self.books.stored or bool(self.records.balances)
+
+    @property
+    def new_mappings(self) -> dict[str, str]:
+        """The columns of the statements' tables that are not remembered yet, by layout."""
+        stored = read_mappings(self.books.office.folder).items()
+        return dict(
+            pair for item in self.statements for pair in item.mappings.items() if pair not in stored
+        )
 
     def preview(self) -> Report:
         """Return the report that committing these bookings would give, without writing anything."""
@@ -267,11 +276,17 @@ def _read_files(
 ) -> tuple[Statement, ...]:
     currency, own_iban = office.settings.currency, office.settings.sender.iban
     answers = {**answers, "qr_iban": office.settings.sender.qr_iban}
+    mappings = read_mappings(office.folder)
     statements = tuple(
         statement
         for path in files
-        for statement in read_statements(path, currency=currency, own_iban=own_iban, **answers)
+        for statement in read_statements(
+            path, mappings, currency=currency, own_iban=own_iban, **answers
+        )
     )
+    if answers.get("columns") and len({key for item in statements for key in item.mappings}) > 1:
+        text = Message("The files have different columns. Import them one at a time.")
+        raise InputError([Problem("", text)])
     problems = [
         Problem(
             row.place,

@@ -20,6 +20,8 @@ from gridpact.community.actions.types import (
 )
 from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.statements import save_mappings
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.membership.directory import read_people
@@ -106,6 +108,9 @@ class BookPayments(Action[Draft, Report]):
     def apply(self, session: Session, preview: Draft) -> ActionOutcome[Report]:
         """Write the bookings."""
         report = preview.commit(session.key)
+        if mappings := preview.new_mappings:
+            with write_database(session.office.folder) as db:
+                save_mappings(db, mappings, session.author, session.today)
         booked = {reference for _, entry in report.changes for reference, _ in entry.payment.parts}
         findings = [*report.findings, *check_double_payments(session.office, booked)]
         if not self.files:

@@ -5,7 +5,7 @@ Payments and batches are plain data, which the caller stores.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import date
 from typing import Literal, NamedTuple
@@ -112,6 +112,8 @@ class Statement:
     """The balances of each part of the file that states them."""
     accounts: tuple[str, ...] = field(default=(), compare=False)
     """The account of each row, as in `Balances`."""
+    mappings: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """The table's columns by the key of its layout, if they are worth remembering."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.readers.amounts import currencies_of, parse_amount
 from gridpact.community.banking.readers.cells import read_csv_rows, read_workbook_rows
-from gridpact.community.banking.readers.columns import find_header_roles
+from gridpact.community.banking.readers.columns import find_header_roles, split_unit
 from gridpact.community.banking.readers.options import parse_iban
 from gridpact.community.banking.readers.swift import is_mt940
 from gridpact.community.banking.readers.vocabulary import COLUMNS, normalize_word
@@ -94,7 +94,8 @@ def _recognize_table(rows: list[Row]) -> Resemblance:
     if "date" in roles and roles & {"amount", "debit", "net"}:
         is_bank = roles & _BANK_ROLES or _BOOKING_DATES.intersection(map(normalize_word, head))
         return Resemblance.BANK_TABLE if is_bank else Resemblance.UNKNOWN_TABLE
-    has_money = any(map(_shows_money, body))
+    has_money = {"date", "balance"} <= roles or any(map(_shows_money, body))
+    has_money = has_money or any(split_unit(cell)[1] for cell in head)
     return Resemblance.UNKNOWN_TABLE if has_money else Resemblance.NONE
 
 

@@ -6,11 +6,13 @@ import io
 import zipfile
 import zlib
 from collections import Counter
+from collections.abc import Mapping
 from pathlib import Path, PurePosixPath
 
 from gridpact.community.banking.items import BankRow, SkippedRow, Statement
 from gridpact.community.banking.readers.camt import read_camt
 from gridpact.community.banking.readers.cells import read_csv_rows, read_workbook_rows
+from gridpact.community.banking.readers.mapping import ColumnQuestionError
 from gridpact.community.banking.readers.options import CHOICES, ReadOptions, rejection
 from gridpact.community.banking.readers.swift import is_mt940, read_mt940
 from gridpact.community.banking.readers.table import read_table
@@ -27,15 +29,22 @@ _ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueErro
 
 
 def read_statements(
-    path: Path, *, currency: str = "EUR", own_iban: str = "", **answers: str | None
+    path: Path,
+    mappings: Mapping[str, str] | None = None,
+    /,
+    *,
+    currency: str = "EUR",
+    own_iban: str = "",
+    **answers: str | None,
 ) -> list[Statement]:
     """Read a CAMT, MT940, CSV or XLSX file, or a ZIP archive with several of them.
 
     Args:
+        mappings: the remembered columns of tables, by the key of their layout.
         currency: the community's currency; a statement in another one is rejected.
         own_iban: the community's account; a statement of another one is rejected.
-        answers: `direction`, `debit_mark`, `date_order`, `decimal_mark`, `fees`, `account` and
-            `qr_iban`, as in `ReadOptions`.
+        answers: `direction`, `debit_mark`, `date_order`, `decimal_mark`, `fees`, `account`,
+            `columns` and `qr_iban`, as in `ReadOptions`.
     Raises:
         InputError: a row is invalid, the balances do not agree, or the file is ambiguous.
     """
@@ -48,7 +57,14 @@ def read_statements(
             )
             raise rejection(f"--{option.replace('_', '-')}", message)
     return _read_path(
-        path, ReadOptions(currency=currency, own_iban=own_iban, use_defaults=False, **answers)
+        path,
+        ReadOptions(
+            currency=currency,
+            own_iban=own_iban,
+            use_defaults=False,
+            mappings=mappings or {},
+            **answers,
+        ),
     )
 
 
@@ -83,7 +99,7 @@ def list_parts(data: bytes) -> list[bytes]:
             return [data]
         return [
             content
-            for name, content in _unpack(data, "")
+            for name, content in _unpack(data, "", is_sample=True)
             if not (PurePosixPath(name).name.startswith(".") or content.startswith(_PDF))
         ]
     except _ZIP_ERRORS as error:
@@ -140,6 +156,8 @@ def _read_archive(data: bytes, name: str, options: ReadOptions) -> list[Statemen
             continue
         try:
             statements.append(_read_file(content, printable, options))
+        except ColumnQuestionError:
+            raise
         except InputError as error:
             problems += error.problems
     if problems:
@@ -178,15 +196,16 @@ def _unpacked_size(data: bytes) -> int:
     return sum(member.file_size for member in zipfile.ZipFile(io.BytesIO(data)).infolist())
 
 
-def _unpack(data: bytes, name: str) -> list[tuple[str, bytes]]:
+def _unpack(data: bytes, name: str, *, is_sample: bool = False) -> list[tuple[str, bytes]]:
     """Unpack an archive in memory, after checking the sizes that it declares."""
     _check_size(_unpacked_size(data), name)
     files = []
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         members = [member for member in archive.infolist() if not member.is_dir()]
-        if len(members) > ARCHIVE_FILES_MAX:
+        # An archive with too many statements must be recognised, to be rejected for that reason.
+        if len(members) > ARCHIVE_FILES_MAX and not is_sample:
             raise _too_large(name)
-        for member in members:
+        for member in members[:ARCHIVE_FILES_MAX]:
             # Only for these methods does zipfile stop at the requested size.
             if member.compress_type not in {zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}:
                 raise zipfile.BadZipFile("unsupported compression method")

@@ -8,10 +8,15 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.continuity import Movement
 from gridpact.community.banking.items import Balances
+from gridpact.community.database.answers import Answer, insert_answers, read_answers
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+    from pathlib import Path
     from sqlite3 import Connection
+
+_COLUMNS = "bank_columns:"
+"""The start of the subject of an answer that maps the columns of a bank's table."""
 
 
 class Source(NamedTuple):
@@ -76,6 +81,22 @@ def save_statements(
         "INSERT INTO entry_sources VALUES (?, ?, ?) ON CONFLICT (entry_id)"
         " DO UPDATE SET account = excluded.account, is_stated = 1 WHERE excluded.is_stated",
         [(entry_id, *source) for entry_id, source in sources.items()],
+    )
+
+
+def read_mappings(folder: Path) -> dict[str, str]:
+    """Return the remembered columns of banks' tables, by the key of their layout."""
+    return {
+        subject.removeprefix(_COLUMNS): item.answer
+        for subject, item in read_answers(folder).items()
+        if subject.startswith(_COLUMNS)
+    }
+
+
+def save_mappings(db: Connection, mappings: Mapping[str, str], author: str, day: date) -> None:
+    """Remember the columns of banks' tables, in place of earlier ones for their layouts."""
+    insert_answers(
+        db, [Answer(_COLUMNS + key, "", "", text, author, day) for key, text in mappings.items()]
     )
 
 

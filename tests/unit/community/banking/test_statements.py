@@ -118,8 +118,8 @@ def test_names_every_invalid_row(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        ("Name;Ort\nAda;Wien\n", "name the columns Date and Amount"),
-        ("Tag;Text;Stand;Wert\n1.6.2026;a;9,10;1,50\n", "name the columns Date and Amount"),
+        ("Name;Ort\nAda;Wien\n", "no row with a date"),
+        ("Tag;Text;Stand;Wert\n1.6.2026;a;9,10;1,50\n", "--column NAME=amount"),
         (
             ":20:STARTUMSE\n:25:AT61/1\n:61:2606010601C12,00NTRF\n",
             "lacks its opening or closing balance",

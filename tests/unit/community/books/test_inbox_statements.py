@@ -253,4 +253,4 @@ def test_the_parts_of_totals_that_are_in_the_books_are_not_counted_again(communi
     parts = f"{totals[0]};Eins;2,00;\n;Zwei;3,00;\n{totals[1]};Drei;1,00;\n;Vier;7,00;\n"
     process(community, b=(header + parts).encode())
     states = [state for _, state in list_new_entries(community)]
-    assert states == ["unmatched"] * 2 + ["possible_duplicate"] * 4
+    assert states == ["possible_duplicate"] * 2 + ["unmatched"] * 4

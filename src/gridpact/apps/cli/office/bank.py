@@ -57,6 +57,15 @@ DateOrder = Annotated[str | None, _answer("Order of dates like 03/04/26: dmy, md
 DecimalMark = Annotated[str | None, _answer("Decimal mark in amounts like 1.250: comma or point.")]
 Fees = Annotated[str | None, _answer("Whether fees are included in the amount or separate.")]
 OtherAccount = Annotated[str | None, _answer("IBAN of another account of the community.")]
+Columns = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--column",
+        metavar="NAME=ROLE",
+        help="Role of a column: date, amount, debit, credit or balance. It is remembered.",
+        rich_help_panel="If a statement is ambiguous",
+    ),
+]
 EntryIds = Annotated[list[str], typer.Argument(metavar="ID", help="Bank entries, such as E17.")]
 Invoices = Annotated[
     list[str], typer.Argument(metavar="INVOICE", help="Numbers of invoices or credit notes.")
@@ -97,6 +106,7 @@ def import_(
     decimal_mark: DecimalMark = None,
     fees: Fees = None,
     account: OtherAccount = None,
+    columns: Columns = None,
     passphrase_file: Passphrase = None,
 ) -> None:
     """Book bank statements: match their entries to invoices, and list those that need a decision.
@@ -115,6 +125,7 @@ def import_(
         "decimal_mark": decimal_mark,
         "fees": fees,
         "account": account,
+        "columns": "\n".join(columns or ()) or None,
     }
     decisions = paid, ignored or (), duplicates or (), references
     report = runner.run(BookPayments(files, *decisions, answers)).result

@@ -71,6 +71,7 @@ def pay(
     decimal_mark: bank.DecimalMark = None,
     fees: bank.Fees = None,
     account: bank.OtherAccount = None,
+    columns: bank.Columns = None,
     passphrase_file: Passphrase = None,
 ) -> None:
     """Book bank statements or, without any, write SEPA files for direct debits and payouts.
@@ -92,7 +93,15 @@ def pay(
         decisions = meant, ignored, duplicates
         answers = direction, debit_mark, date_order, decimal_mark, fees, account
         bank.import_(
-            command, folder, files or [], *decisions, strict, as_json, *answers, passphrase_file
+            command,
+            folder,
+            files or [],
+            *decisions,
+            strict,
+            as_json,
+            *answers,
+            columns=columns,
+            passphrase_file=passphrase_file,
         )
     elif undone:
         bank.undo(command, folder, undone, *common)

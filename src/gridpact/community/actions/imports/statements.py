@@ -64,7 +64,8 @@ def examine_statement(
     except InputError as error:
         return unlisted if is_unlisted else _explain_error(error, resemblance)
     draft = plan.preview
-    if is_unlisted or resemblance is Resemblance.UNKNOWN_TABLE:
+    is_remembered = all(item.mappings for item in draft.statements) and not draft.new_mappings
+    if is_unlisted or (resemblance is Resemblance.UNKNOWN_TABLE and not is_remembered):
         if draft.row_ids and not draft.has_news:  # A person has booked its rows.
             return None
         return unlisted if is_unlisted else Hold(Reason.STATEMENT_LAYOUT, [])

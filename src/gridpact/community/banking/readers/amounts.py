@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, lru_cache
 
 from babel.numbers import list_currencies
 
@@ -63,6 +63,7 @@ class Amount:
         return (self.sign or 1) * int(re.sub(r"\D", "", units) + fraction[:2].ljust(2, "0"))
 
 
+@lru_cache(maxsize=4096)
 def parse_amount(text: str) -> Amount | None:
     """Split a cell such as `-1.077,75 €`, `(9.90)` or `12.00 DR`; return None for other text."""
     match = _AMOUNT.fullmatch(" ".join(text.split()).translate(_TYPOGRAPHY).removeprefix("'"))

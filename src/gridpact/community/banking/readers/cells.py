@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from importlib import import_module
 from typing import Any
 
-from gridpact.community.banking.readers.amounts import parse_amount
+from gridpact.community.banking.readers.amounts import cents_of, parse_amount
 from gridpact.community.banking.readers.dates import parse_booking_date, parse_date
 from gridpact.community.banking.readers.options import rejection
 from gridpact.core.errors import InputError, Problem, install
@@ -32,6 +32,10 @@ class Row:
     def cell(self, column: int | None) -> str:
         """Return a cell, or an empty string if the row or the table lacks the column."""
         return self.cells[column] if column is not None and column < len(self.cells) else ""
+
+    def read_cents(self, column: int | None) -> int | None:
+        """Return a cell's amount without regard to the file's decimal mark; None for other text."""
+        return cents_of(self.cell(column))
 
     @property
     def text(self) -> str:
@@ -86,7 +90,9 @@ def _split(lines: list[str], delimiter: str, name: str) -> list[Row]:
 
 def _is_row(line: str, delimiter: str) -> bool:
     first, *others = line.split(delimiter)
-    return len(others) > 1 and bool(parse_date(first.strip('" ')))
+    # With a closing quote alone, as in `01.07.2026";;5.00`, the date ends a text of several lines.
+    is_end_of_text = first.endswith('"') and first.count('"') == 1
+    return len(others) > 1 and not is_end_of_text and bool(parse_date(first.strip('" ')))
 
 
 def read_workbook_rows(data: bytes, name: str) -> list[Row]:

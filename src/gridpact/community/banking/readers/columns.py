@@ -4,15 +4,24 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Container
-from dataclasses import dataclass
+from dataclasses import replace
+from hashlib import sha256
 
 from gridpact.community.banking.readers.amounts import currencies_of, parse_amount
 from gridpact.community.banking.readers.cells import Row
+from gridpact.community.banking.readers.content import add_dates_and_currency, add_money
 from gridpact.community.banking.readers.dates import parse_date
-from gridpact.community.banking.readers.options import rejection
+from gridpact.community.banking.readers.layout import Layout
+from gridpact.community.banking.readers.mapping import (
+    ASK,
+    ROWS_SHOWN,
+    ColumnQuestionError,
+    is_complete,
+    parse_mapping,
+)
+from gridpact.community.banking.readers.options import ReadOptions, rejection
 from gridpact.community.banking.readers.vocabulary import COLUMNS, LABELS, normalize_word
-from gridpact.core.errors import shown
+from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.header import HEAD_ROWS
 
@@ -22,68 +31,35 @@ _UNIT = re.compile(
 )
 
 
-@dataclass(frozen=True, slots=True)
-class Layout:
-    """A table split at its header, with the columns of each role."""
-
-    preamble: list[Row]
-    header: Row | None
-    body: list[Row]
-    width: int
-    """Number of cells in a transaction row."""
-    roles: dict[str, list[int]]
-    """Columns by role, the preferred one first."""
-
-    def column(self, role: str) -> int | None:
-        """Return the preferred column of a role."""
-        return next(iter(self.roles.get(role, ())), None)
-
-    def columns(self, *roles: str) -> list[int]:
-        """Return all columns with any of the roles."""
-        return [column for role in roles for column in self.roles.get(role, ())]
-
-    def find(self, names: Container[str]) -> int | None:
-        """Return the first column that has one of these normalized names."""
-        titles = map(normalize_word, self.header.cells if self.header else ())
-        return next((column for column, title in enumerate(titles) if title in names), None)
-
-    def title(self, column: int | None) -> str:
-        """Return the name of a column, or an empty string if it has none."""
-        return self.header.cell(column) if self.header else ""
-
-    @property
-    def amount_columns(self) -> list[int]:
-        """The amount column, or the credit column and the debit column."""
-        roles = ("amount",) if "amount" in self.roles else ("credit", "debit")
-        return [self.roles[role][0] for role in roles]
-
-    @property
-    def other_columns(self) -> list[int]:
-        """The columns without a known role."""
-        known = self.columns(*self.roles)
-        return [column for column in range(self.width) if column not in known]
-
-
-def find_layout(rows: list[Row], name: str, currency: str) -> Layout:
-    """Find the header, and the columns by their names or else by their contents.
+def find_layout(rows: list[Row], name: str, options: ReadOptions) -> Layout:
+    """Find the header, and the columns by their names, a mapping or their contents.
 
     Raises:
-        InputError: the date column or the amount column is missing or not certain.
+        ColumnQuestionError: the date column or the amount column is missing or not certain.
     """
     start = _find_header(rows)
     header = rows[start] if start is not None else None
     preamble, body = (rows[:start], rows[start + 1 :]) if start is not None else ([], rows)
-    roles = _roles_by_name(header, currency) if header else {}
+    roles = _roles_by_name(header, options.currency) if header else {}
     body = _join_spread_text(header, body, roles) if header else body
     widths = Counter(len(row.cells) for row in body if row.has_date_and_amount)
     if len(widths) > 1:  # Balances and totals may be shorter than transactions, and outnumber them.
-        entries = (row for row in body if row.has_date_and_amount and not _has_label(row))
-        widths = Counter(len(row.cells) for row in entries) or widths
+        plain = (row for row in body if row.has_date_and_amount and not _has_label(row))
+        widths = Counter(len(row.cells) for row in plain) or widths
     if header and (len(header.cells) in widths or not widths):
         width = len(header.cells)
     else:
         width = max(widths, key=widths.__getitem__, default=0)
     sample = [row for row in body if len(row.cells) == width and row.has_date_and_amount]
+    # A row of totals such as 47775.10 and 53860.16 would pass as a serial date and an amount.
+    dated = [row for row in sample if any(map(parse_date, row.cells))]
+    sample = dated if 2 * len(dated) > len(sample) else sample
+    names = {role: roles[role][0] for role in roles.keys() & {"credit", "debit", "balance"}}
+    entries = [row for row in sample if not _has_label(row)] or sample
+    bookings = [row for row in entries if row.cell(names.get("balance"))] or entries
+    cells = [row.cell(column) for column in roles.get("amount", ())[:1] for row in bookings]
+    if 2 * cells.count("") > len(cells):
+        del roles["amount"]  # Such as the amount in a foreign currency, beside an unknown pair.
     pair = [*roles.get("credit", ())[:1], *roles.get("debit", ())[:1]]
     if len(pair) == 2 and ("amount" not in roles or _is_pair_used(sample, pair)):
         roles["unused"] = [*roles.pop("amount", ()), *roles.pop("net", ())]
@@ -94,16 +70,68 @@ def find_layout(rows: list[Row], name: str, currency: str) -> Layout:
         for role in ("credit", "debit", "net"):
             roles.pop(role, None)
     layout = Layout(preamble, header, body, width, roles)
-    _add_roles_by_content(layout, sample)
-    has_amount = len(roles.get("amount", ())) > 0 or "debit" in roles
-    if "date" not in roles or not has_amount:
-        message = Message(
-            "The columns of the date and the amount are not certain in {columns}. Download "
-            "CAMT.053, or name the columns Date and Amount, or Date, Debit and Credit.",
-            columns=shown(", ".join((header or next(iter(rows), Row("", ()))).cells)),
+    is_named = is_complete(layout.mapping)
+    add_dates_and_currency(layout, sample)
+    if is_named:
+        return layout
+    is_proven = add_money(layout, entries, names)
+    key = _derive_key(layout)
+    is_asked = options.columns == ASK
+    mapping = (not is_asked and options.columns) or options.mappings.get(key, "")
+    try:
+        _apply_mapping(layout, mapping)
+        if is_asked or not is_complete(layout.mapping):
+            raise rejection(name, _describe_doubt(layout))
+    except InputError as error:
+        if not sample:
+            message = Message("The file has no row with a date and an amount. Download CAMT.053.")
+            raise rejection(name, message) from None
+        raise ask_for_columns(layout, list(error.problems)) from None
+    return replace(layout, key=key if mapping or is_proven else "")
+
+
+def ask_for_columns(layout: Layout, problems: list[Problem]) -> ColumnQuestionError:
+    """Return the error that shows a table's first rows and the roles that are found so far."""
+    rows = [row.cells for row in layout.body if row.has_date_and_amount][:ROWS_SHOWN]
+    titles = [layout.title(column) for column in range(layout.width)]
+    return ColumnQuestionError(problems, titles, rows, layout.mapping)
+
+
+def _derive_key(layout: Layout) -> str:
+    """Identify a layout by its titles, or else by its width and the places of its dates."""
+    shape = (
+        layout.header.text if layout.header else f"{layout.width} {layout.columns('other_dates')}"
+    )
+    return sha256(shape.encode()).hexdigest()[:16]
+
+
+def _apply_mapping(layout: Layout, mapping: str) -> None:
+    """Replace the roles that a person has chosen."""
+    titles = [layout.title(column) for column in range(layout.width)]
+    chosen = parse_mapping(mapping, titles)
+    if chosen.keys() & {"amount", "debit", "credit"}:
+        # A balance that the arithmetic has found stays, since it exposes swapped columns.
+        for role in ("amount", "debit", "credit", "net", "unnamed_amount"):
+            layout.roles.pop(role, None)
+    for role, columns in list(layout.roles.items()):
+        layout.roles[role] = [column for column in columns if column not in chosen.values()]
+        if not layout.roles[role]:
+            del layout.roles[role]
+    layout.roles.update({role: [column] for role, column in chosen.items()})
+
+
+def _describe_doubt(layout: Layout) -> Message:
+    columns = shown(", ".join((layout.header or next(iter(layout.body), Row("", ()))).cells))
+    return Message(
+        "The columns of the date and the amount are not certain in {columns}. Name them once "
+        "by title or number: add --column NAME=date, and either --column NAME=amount or "
+        "--column NAME=debit --column NAME=credit.",
+        columns=columns,
+    ).in_browser(
+        Message(
+            "The columns of the date and the amount are not certain in {columns}.", columns=columns
         )
-        raise rejection(name, message)
-    return layout
+    )
 
 
 def find_header_roles(rows: list[Row]) -> tuple[int | None, set[str]]:
@@ -143,6 +171,9 @@ def _find_header(rows: list[Row]) -> int | None:
     )
     for index, row in reversed(list(enumerate(head[:first]))):
         is_full = sum(map(bool, row.cells)) >= max(2, width // 2)
+        # Some banks pad every row with more empty fields than it has columns.
+        used = [column for column, cell in enumerate(head[first].cells) if cell]
+        is_full = is_full or (len(used) > 2 and all(map(row.cell, used)))
         if is_full and _has_only_words(row) and abs(len(row.cells) - width) <= 1:
             return index
     return None
@@ -211,33 +242,3 @@ def _join_spread_text(header: Row, body: list[Row], roles: dict[str, list[int]])
 
 def _is_pair_used(sample: list[Row], pair: list[int]) -> bool:
     return all(any(parse_amount(row.cell(column)) for column in pair) for row in sample)
-
-
-def _add_roles_by_content(layout: Layout, sample: list[Row]) -> None:
-    """Assign the date, the amount and the currency where only one column can be meant."""
-    roles = layout.roles
-    filled = {
-        column: cells
-        for column in layout.other_columns
-        if (cells := [row.cell(column) for row in sample if row.cell(column)])
-    }
-    complete = [column for column, cells in filled.items() if len(cells) == len(sample)]
-    dates = [column for column, cells in filled.items() if all(map(parse_date, cells))]
-    if dates:
-        roles.setdefault("date", [next((c for c in dates if c in complete), dates[0])])
-        roles["other_dates"] = dates
-    currencies = [column for column in complete if all(map(currencies_of, filled[column]))]
-    if currencies:
-        roles.setdefault("currency", currencies[:1])
-    if "amount" in roles or "debit" in roles:
-        return
-    # Whole numbers without a sign are ids, and a second money column may be the real amount.
-    money = [
-        column
-        for column, cells in filled.items()
-        if column not in dates
-        and 2 * sum(parse_amount(cell) is not None for cell in cells) > len(cells)
-        and re.search("[-.,]", "".join(cells))
-    ]
-    if len(money) == 1:
-        roles["amount"] = roles["unnamed_amount"] = money

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from gridpact.community.banking.readers.amounts import parse_amount
 from gridpact.community.banking.readers.cells import Row
-from gridpact.community.banking.readers.columns import Layout
+from gridpact.community.banking.readers.layout import Layout
 from gridpact.community.banking.readers.options import ReadOptions, parse_iban, rejection
 from gridpact.community.banking.readers.vocabulary import (
     CREDIT_MARKS,

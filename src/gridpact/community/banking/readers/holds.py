@@ -9,9 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from gridpact.community.banking.readers import vocabulary
-from gridpact.community.banking.readers.amounts import parse_amount
 from gridpact.community.banking.readers.cells import Row
-from gridpact.community.banking.readers.columns import Layout
+from gridpact.community.banking.readers.layout import Layout
 from gridpact.community.banking.readers.vocabulary import normalize_word
 
 
@@ -35,22 +34,13 @@ def pair_releases(layout: Layout, pending: Sequence[Row], completed: Sequence[Ro
 
     by_amount: dict[int, list[Row]] = {}
     for row in completed if pending else ():
-        if cents := _read_cents(layout, row):
+        if cents := layout.read_written_cents(row):
             by_amount.setdefault(cents, []).append(row)
     pairs: dict[Row, Row] = {}
     for belong_together in (is_linked, is_named):
         for hold in (row for row in pending if row not in pairs):
-            candidates = by_amount.get(-_read_cents(layout, hold), [])
+            candidates = by_amount.get(-layout.read_written_cents(hold), [])
             if release := next((row for row in candidates if belong_together(hold, row)), None):
                 candidates.remove(release)
                 pairs[hold] = release
     return [row for pair in pairs.items() for row in pair]
-
-
-def _read_cents(layout: Layout, row: Row) -> int:
-    """Return a row's amount with the sign that it is written with, or that its column gives it."""
-    cents = [
-        (amount.cents() or 0) if (amount := parse_amount(row.cell(column))) else 0
-        for column in layout.amount_columns
-    ]
-    return cents[0] - sum(map(abs, cents[1:]))

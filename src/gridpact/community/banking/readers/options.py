@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 
 from stdnum import iban
 
@@ -43,6 +44,10 @@ class ReadOptions:
     """Whether a table's fee column is `included` in the amount or `separate` from it."""
     use_defaults: bool = False
     """Whether to assume the usual date order and signs, for callers that cannot ask."""
+    columns: str | None = None
+    """Lines of `COLUMN=ROLE`, for a table whose names do not give its date and its amounts."""
+    mappings: Mapping[str, str] = field(default_factory=dict)
+    """The remembered values of `columns`, by the key of the table's layout."""
 
     def owns(self, account: str) -> bool:
         """Return whether an IBAN or a national account number is one of the community's."""

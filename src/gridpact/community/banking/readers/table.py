@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import date
 
 from gridpact.community.banking.items import BankRow, SkippedRow, Statement, date_balances
@@ -15,9 +16,11 @@ from gridpact.community.banking.readers.amounts import (
     parse_amount,
 )
 from gridpact.community.banking.readers.cells import Row
-from gridpact.community.banking.readers.columns import Layout, find_layout, split_unit
+from gridpact.community.banking.readers.columns import ask_for_columns, find_layout, split_unit
 from gridpact.community.banking.readers.dates import ORDERS, parse_booking_date, parse_date
 from gridpact.community.banking.readers.direction import sign_amounts
+from gridpact.community.banking.readers.layout import Layout
+from gridpact.community.banking.readers.mapping import format_mapping
 from gridpact.community.banking.readers.options import (
     ReadOptions,
     parse_iban,
@@ -32,7 +35,7 @@ from gridpact.community.banking.readers.row_kinds import (
 )
 from gridpact.community.banking.readers.table_balances import check_table
 from gridpact.community.banking.readers.vocabulary import TRANSFER_TYPES, normalize_word
-from gridpact.core.errors import InputError, shown
+from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.timestamps import month_first
 
@@ -59,12 +62,26 @@ def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
         InputError: a row is invalid, the file is ambiguous, the account or the currency is
             another one, or the amounts contradict the balances.
     """
-    layout = find_layout(rows, name, options.currency)
+    layout = find_layout(rows, name, options)
+    try:
+        return _read_rows(layout, name, options)
+    except InputError as error:
+        if not (layout.key and (options.columns or layout.key in options.mappings)):
+            raise
+        message = Message(
+            "The columns were read as {columns}. If that is wrong, name them with --column.",
+            columns=", ".join(format_mapping(layout.mapping).splitlines()),
+        ).in_browser(Message("Check that the right columns are chosen."))
+        raise ask_for_columns(layout, [*error.problems, Problem(name, message)]) from None
+
+
+def _read_rows(layout: Layout, name: str, options: ReadOptions) -> Statement:
     kinds = sort_rows(layout)
     transactions = kinds.transactions
     _check_currency(layout, transactions, options)
     number, iban_columns = _check_account(layout, transactions, options)
-    days = _read_days(layout, transactions, options)
+    booked = [row for row in transactions if row not in kinds.released]
+    days = dict(zip(booked, _read_days(layout, booked, options), strict=True))
     mark = _choose_decimal_mark(layout, transactions, options)
     if "amount" in layout.roles:
         written = [_cents(row, layout.column("amount"), mark) for row in transactions]
@@ -74,43 +91,63 @@ def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
     fees = [_cents(row, layout.column("fee"), mark) for row in transactions]
     amounts = _apply_fees(layout, kinds, amounts, fees, mark, options)
     openings = check_table(layout, kinds, amounts, mark)
-    entries, skipped = [], list(kinds.skipped)
-    for row, day, cents, fee in zip(transactions, days, amounts, fees, strict=True):
-        if row in kinds.released:
-            continue
-        if not cents:
-            skipped.append(SkippedRow(row.place, "no_transaction", row.text))
-            continue
+    entries, skipped = [], {row.place: row for row in kinds.skipped}
+
+    def build_entry(row: Row, day: date, cents: int, fee: int) -> BankRow:
         # A returned direct debit exceeds its original amount by the banks' charges.
         original = abs(_cents(row, layout.column("original"), mark))
         ibans = {parse_iban(row.cell(column)) for column in iban_columns} - {""}
         ibans = {iban for iban in ibans if not options.owns(iban)}
         party = "name" if "name" in layout.roles else "payer" if cents > 0 else "payee"
         types = map(row.cell, (*layout.columns("text"), *layout.other_columns))
-        entries.append(
-            BankRow(
-                day,
-                cents,
-                _join_text(row),
-                place=row.place,
-                iban=ibans.pop() if len(ibans) == 1 else "",
-                name=row.cell(layout.column(party)),
-                remittance=" ".join(filter(None, map(row.cell, layout.columns("remittance")))),
-                end_to_end_id=reference_or_empty(row.cell(layout.column("end_to_end_id"))),
-                mandate_id=reference_or_empty(row.cell(layout.column("mandate_id"))),
-                batch_id=reference_or_empty(row.cell(layout.column("batch_id"))),
-                charge_cents=cents + original if 0 < original < -cents else -abs(fee),
-                is_transfer=cents > 0 and not TRANSFER_TYPES.isdisjoint(map(normalize_word, types)),
-            )
+        return BankRow(
+            day,
+            cents,
+            _join_text(row),
+            place=row.place,
+            iban=ibans.pop() if len(ibans) == 1 else "",
+            name=row.cell(layout.column(party)),
+            remittance=" ".join(filter(None, map(row.cell, layout.columns("remittance")))),
+            end_to_end_id=reference_or_empty(row.cell(layout.column("end_to_end_id"))),
+            mandate_id=reference_or_empty(row.cell(layout.column("mandate_id"))),
+            batch_id=reference_or_empty(row.cell(layout.column("batch_id"))),
+            charge_cents=cents + original if 0 < original < -cents else -abs(fee),
+            is_transfer=cents > 0 and not TRANSFER_TYPES.isdisjoint(map(normalize_word, types)),
         )
-    order = {row.place: index for index, row in enumerate(rows)}
-    skipped.sort(key=lambda row: order[row.place])
+
+    for row, cents, fee in zip(transactions, amounts, fees, strict=True):
+        if row in kinds.released:
+            continue
+        entry, parts = build_entry(row, days[row], cents, fee), kinds.parts.get(row, [])
+        is_split = len(parts) > 1 and not fee and sum(part for _, part in parts) == abs(cents)
+        if is_split or not cents:
+            skipped[row.place] = SkippedRow(row.place, "no_transaction", row.text)
+        elif len(parts) == 1 and not entry.remittance:
+            # The text stays that of the booking, by which a stored entry is recognized.
+            entries.append(replace(entry, remittance=_join_text(parts[0][0])))
+        else:
+            entries.append(entry)
+        for position, (detail, share) in enumerate(parts if is_split else (), start=1):
+            del skipped[detail.place]
+            part = build_entry(detail, entry.day, share if cents > 0 else -share, 0)
+            # The places 7.1 and 7.2 link the parts, should their total be in the books already.
+            place, batch_id = f"{row.place}.{position}", part.batch_id or entry.batch_id
+            entries.append(replace(part, place=place, batch_id=batch_id))
     account, balances = options.identify(number), []
     if openings and len(openings) == 1:
         (opening,) = openings
-        balances = date_balances(account, entries, opening, opening + sum(amounts))
-    is_checked, accounts = openings is not None, (account,) * len(entries)
-    return Statement(name, tuple(entries), tuple(skipped), is_checked, tuple(balances), accounts)
+        closing = opening + sum(entry.cents for entry in entries)
+        balances = date_balances(account, entries, opening, closing)
+    places = (row.place for row in (*layout.preamble, *layout.body))
+    return Statement(
+        name,
+        tuple(entries),
+        tuple(skipped[place] for place in places if place in skipped),
+        openings is not None,
+        tuple(balances),
+        (account,) * len(entries),
+        {layout.key: format_mapping(layout.mapping)} if layout.key else {},
+    )
 
 
 def _check_currency(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> None:

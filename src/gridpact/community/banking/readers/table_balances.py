@@ -8,9 +8,9 @@ from itertools import accumulate
 
 from gridpact.community.banking.readers.amounts import parse_amount
 from gridpact.community.banking.readers.cells import Row
-from gridpact.community.banking.readers.columns import Layout
 from gridpact.community.banking.readers.dates import parse_date
 from gridpact.community.banking.readers.direction import sign_of_mark
+from gridpact.community.banking.readers.layout import Layout
 from gridpact.community.banking.readers.options import check_balances, rejection
 from gridpact.community.banking.readers.row_kinds import SortedRows
 from gridpact.core.text.translation import Message

@@ -109,6 +109,24 @@ def test_outdated_previews_and_undo_buttons_change_nothing(office, june, tmp_pat
     assert read_journal(june) == journal
 
 
+def test_columns_are_mapped_once_and_can_be_changed(office, june, tmp_path):
+    path = tmp_path / "x.csv"
+    path.write_text("Zqa;<i>Zqb;Zqc\n01.02.2026;5,00;\n02.02.2026;;7,00\n")
+    question = send_files(office, STATEMENTS, path)
+    assert "<i>Zqb" not in question.text
+    assert re.findall(r'<option value="(\d)" selected', question.text) == ["1"]
+    choices = {"column-date": "1", "column-debit": "2", "column-credit": "3"}
+    press(office, office.get(question.url, params=choices), "Book the statement")
+    assert sum_account(june, Account.BANK) == 200
+
+    path.write_text("Zqa;<i>Zqb;Zqc\n03.02.2026;1,00;\n")
+    preview = send_files(office, STATEMENTS, path)
+    link = unescape(re.search(r'href="([^"]*columns=[^"]*)"', preview.text)[1])
+    assert re.findall(r'<option value="(\d)" selected', office.get(link).text) == ["1", "2", "3"]
+    press(office, preview, "Book the statement")
+    assert sum_account(june, Account.BANK) == 100
+
+
 def test_an_ambiguous_file_gets_a_question_and_a_broken_one_an_error(office, june, tmp_path):
     path = tmp_path / "x.csv"
     path.write_text("Date,Text,Amount\n01/02/2026,Grant,-5.00\n")

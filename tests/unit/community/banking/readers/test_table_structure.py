@@ -7,6 +7,7 @@ from tests.unit.community.banking.readers.test_table import ADA, OTHER, OWN, cen
 
 from gridpact.community.banking.readers.cells import Row, read_csv_rows
 from gridpact.community.banking.readers.columns import find_layout
+from gridpact.community.banking.readers.options import ReadOptions
 from gridpact.core.errors import InputError
 
 DAY = "15.07.2026"
@@ -95,7 +96,7 @@ def test_one_cell_cannot_be_both_date_and_amount():
 )
 def test_columns_get_their_roles_by_name_or_else_by_content(text, header_line, roles):
     rows = split(text)
-    layout = find_layout(rows, "s.csv", "EUR")
+    layout = find_layout(rows, "s.csv", ReadOptions())
     assert {key: value for key, value in layout.roles.items() if key != "unnamed_amount"} == roles
     assert layout.header == (rows[header_line - 1] if header_line else None)
     assert [*layout.preamble, *filter(None, [layout.header]), *layout.body] == rows

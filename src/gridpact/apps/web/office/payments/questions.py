@@ -20,6 +20,14 @@ _LABELS = {
     "fees": Message("How does the fee column count?"),
     "account": Message("The statement is for another account. Enter it if it is the community's."),
 }
+ROLE_LABELS = {
+    "date": Message("Booking date"),
+    "amount": Message("Amount, if one column has both directions"),
+    "debit": Message("Money paid"),
+    "credit": Message("Money received"),
+    "balance": Message("Running balance"),
+}
+"""The roles of a table's columns. The field `column-ROLE` holds the number of a role's column."""
 _ANSWERS = {
     "in": Message("Money received"),
     "out": Message("Money paid"),
@@ -43,7 +51,12 @@ class Question(NamedTuple):
 
 def read_answers(values: Mapping[str, str]) -> dict[str, str]:
     """Return the parser options that the user has filled in, for `read_statements`."""
-    return {name: text for name in _LABELS if (text := values.get(name, "").strip())}
+    chosen = (
+        f"{number}={role}" for role in ROLE_LABELS if (number := values.get(f"column-{role}"))
+    )
+    answers = {name: values.get(name, "").strip() for name in (*_LABELS, "columns")}
+    answers["columns"] = "\n".join(chosen) or answers["columns"]
+    return {name: text for name, text in answers.items() if text}
 
 
 def list_options(problem: Problem) -> list[str]:

@@ -18,7 +18,12 @@ from gridpact.apps.web.forms import Form, build_form, get_form
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
 from gridpact.apps.web.office.payments.matching import UNMATCHED
-from gridpact.apps.web.office.payments.questions import list_options, list_questions, read_answers
+from gridpact.apps.web.office.payments.questions import (
+    ROLE_LABELS,
+    list_options,
+    list_questions,
+    read_answers,
+)
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.bookings import BookingOutcome, Report
@@ -27,6 +32,7 @@ from gridpact.community.actions.payments import (
     UndoImport,
 )
 from gridpact.community.actions.types import ActionOutcome
+from gridpact.community.banking.readers.mapping import ASK, ColumnQuestionError
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -83,6 +89,7 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         skipped=[row for statement in report.statements for row in statement.skipped],
         has_news=draft.has_news,
         preview=plan.digest,
+        mapping_query=urlencode({**answers, "columns": ASK}),
     )
 
 
@@ -156,9 +163,22 @@ def _render_upload(request: WebRequest, form: Form) -> Response[str]:
 def _render_rejection(request: WebRequest, form: Form, error: InputError) -> Response[str]:
     """Render a form that resolves an ambiguous statement format, or else the upload's errors."""
     options = [list_options(problem) for problem in error.problems]
-    if not all(options):
+    is_answered = bool(form.values) or len(error.problems) > 1
+    table = error if isinstance(error, ColumnQuestionError) else None
+    if table:
+        form.values |= {f"column-{role}": str(column + 1) for role, column in table.roles.items()}
+    elif not all(options):
         form.add_problems(error)
         return _render_upload(request, form)
     questions = list_questions({name for names in options for name in names} | {*form.values})
     template = "office/payments/questions.html"
-    return render(request, template, form=form, questions=questions, problems=error.problems)
+    return render(
+        request,
+        template,
+        form=form,
+        questions=questions,
+        problems=error.problems,
+        table=table,
+        is_answered=is_answered,
+        roles=ROLE_LABELS,
+    )

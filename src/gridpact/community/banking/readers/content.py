@@ -1,0 +1,94 @@
+"""The roles that the cells of a table give to columns with unknown names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+
+from gridpact.community.banking.readers.amounts import currencies_of, parse_amount
+from gridpact.community.banking.readers.arithmetic import find_reading
+from gridpact.community.banking.readers.cells import Row
+from gridpact.community.banking.readers.dates import parse_booking_date, parse_date
+from gridpact.community.banking.readers.direction import sign_of_mark
+from gridpact.community.banking.readers.layout import Layout
+
+
+def add_dates_and_currency(layout: Layout, sample: Sequence[Row]) -> None:
+    """Assign the columns that hold only dates, and the one that holds only currencies."""
+    roles, filled = layout.roles, _list_cells(sample, layout.other_columns)
+    complete = [column for column, cells in filled.items() if len(cells) == len(sample)]
+    dates = [column for column, cells in filled.items() if all(map(parse_date, cells))]
+    if dates:
+        roles["other_dates"] = dates
+        candidates = [column for column in dates if column in complete] or dates
+        if len(candidates) > 2 and len({filled[column][0] for column in candidates}) > 1:
+            # Beside the booking and the value date, every row may repeat the statement's period.
+            candidates = [column for column in candidates if len(set(filled[column])) > 1]
+        if candidates:
+            roles.setdefault("date", candidates[:1])
+    currencies = [column for column in complete if all(map(currencies_of, filled[column]))]
+    if currencies:
+        roles.setdefault("currency", currencies[:1])
+
+
+def add_money(layout: Layout, sample: Sequence[Row], names: Mapping[str, int]) -> bool:
+    """Assign the amounts and the balance if only one reading is possible.
+
+    Args:
+        names: the columns whose titles mean `credit`, `debit` or `balance`.
+    Returns:
+        whether the rows prove both directions, so that the roles hold for later statements.
+    """
+    roles = layout.roles
+    if "amount" in roles or "debit" in roles:
+        return False
+    filled = _list_cells(sample, [*layout.other_columns, *layout.columns("balance")[:1]])
+    numeric = [
+        column
+        for column, cells in filled.items()
+        if 2 * sum(parse_amount(cell) is not None for cell in cells) > len(cells)
+    ]
+    # Whole numbers without a sign may be ids, and a counter adds up like a balance.
+    certain = [column for column in numeric if re.search("[-.,]", "".join(filled[column]))]
+    money = {column: [row.read_cents(column) for row in sample] for column in numeric}
+    reading = find_reading(money, names, _find_date_step(layout, sample))
+    if reading is None or not {reading.credit, reading.debit, reading.balance} & {*certain}:
+        # A second money column may be the real amount, and whole numbers may be the other half.
+        columns = [column for column in certain if column != names.get("balance")]
+        gaps = [row for row in sample if len(columns) == 1 and not row.cell(columns[0])]
+        others = set(numeric) - {names.get("balance")}
+        if len(columns) == 1 and not any(row.cell(c) for row in gaps for c in others):
+            roles["amount"] = roles["unnamed_amount"] = columns
+        return False
+    pair = {"credit": reading.credit, "debit": reading.debit}
+    used = sorted({column for column in pair.values() if column is not None})
+    if reading.balance is not None:
+        roles.setdefault("balance", [reading.balance])
+    # Unsigned amounts are half of a pair only beside an empty column. Otherwise a word in each
+    # row may give its direction, which the balance cannot tell for the oldest row.
+    unused = [
+        c for c in (used[0] + 1, used[0] - 1) if c in layout.other_columns and c not in filled
+    ]
+    has_marks = any(all(map(sign_of_mark, cells)) for cells in filled.values())
+    if len(used) == 2 or (None in pair.values() and unused and reading.is_exact and not has_marks):
+        roles.update({role: unused[:1] if c is None else [c] for role, c in pair.items()})
+    else:
+        roles["amount"] = roles["unnamed_amount"] = used
+    return min(reading.amounts) < 0 < max(reading.amounts)
+
+
+def _list_cells(rows: Sequence[Row], columns: Sequence[int]) -> dict[int, list[str]]:
+    """Return the filled cells of each column that has any."""
+    return {
+        column: cells
+        for column in columns
+        if (cells := [row.cell(column) for row in rows if row.cell(column)])
+    }
+
+
+def _find_date_step(layout: Layout, rows: Sequence[Row]) -> int:
+    """Return 1 if the first row is certainly older than the last, -1 if it is newer, or else 0."""
+    dates = [days for row in rows if (days := parse_booking_date(row.cell(layout.column("date"))))]
+    first, last = (dates[0], dates[-1]) if dates else ({}, {})
+    steps = {(first[o] < last[o]) - (first[o] > last[o]) for o in first.keys() & last.keys()}
+    return steps.pop() if len(steps) == 1 else 0
