@@ -82,6 +82,40 @@ def mscons(point, values, created, *, feeds_in=False):
     return "'".join([header, *segments, f"UNT+{len(segments) + 1}+1", "UNZ+1+R", ""]).encode()
 
 
+def sdat_e31(values, created, flow, product):
+    """Return one of the six Swiss sums of the community `LEG`."""
+    data = sdat_e66("", values, created, product=product).replace(b"Validated", b"Aggregated")
+    point = b"<ConsumptionMeteringPoint><VSENationalID></VSENationalID></ConsumptionMeteringPoint>"
+    flow = f"<FlowCharacteristic>{flow}</FlowCharacteristic>"
+    criteria = f"<AggregationCriteria>{flow}</AggregationCriteria>"
+    return add_community(data.replace(point, criteria.encode()))
+
+
+def add_community(data, name="LEG"):
+    """Give a Swiss document a community's id and business reason."""
+    reason = (
+        b"<BusinessScopeProcess><BusinessReasonType>C40</BusinessReasonType></BusinessScopeProcess>"
+    )
+    community = f"<Community><CommunityID>{name}</CommunityID></Community>".encode()
+    data = data.replace(b"</InstanceDocument>", b"</InstanceDocument>" + reason)
+    return data.replace(b"</Product>", b"</Product>" + community)
+
+
+def mscons_message(use_case, point, created, *body, document="D1", function=9):
+    """Return a German interchange with one message of any use case."""
+    head, _, _ = mscons(point, {}, created).partition(b"LIN+1")
+    head = head.replace(b"BGM+7+1+9", f"BGM+7+{document}+{function}".encode())
+    head = head.replace(b"UNS+D", f"RFF+Z13:{use_case}'UNS+D".encode())
+    return head + "'".join([*body, "UNT+1+1", "UNZ+1+R", ""]).encode()
+
+
+def mscons_quantity(obis, wh, *times):
+    """Return the segments of a register reading at one time, or of a total between two."""
+    qualifiers = (163, 164) if times[1:] else (7,)
+    dates = (f"DTM+{q}:{t:%Y%m%d%H%M}?+00:303" for q, t in zip(qualifiers, times, strict=True))
+    return "'".join(["LIN+1", f"PIA+5+1-1?:{obis}:SRW", f"QTY+220:{wh / 1000:.3f}", *dates])
+
+
 WRITERS = (consumption_record, sdat_e66, mscons)
 
 

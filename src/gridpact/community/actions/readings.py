@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.corrections import note_further_corrections
-from gridpact.community.actions.eda import read_answers
 from gridpact.community.actions.imports.checks import check_import
+from gridpact.community.actions.imports.eda_answers import read_answers
 from gridpact.community.actions.imports.gap_filling import GapFilling, plan_gap_filling
 from gridpact.community.actions.imports.importer import (
     Import,
@@ -146,7 +146,7 @@ class ProcessInbox(DirectAction[InboxReport]):
         if answers:
             recorded = Message("EDA messages read: {number}.", number=answers)
             summary = join_messages(" ", summary, recorded)
-        is_idle = not (report.imported or report.booked or answers)
+        is_idle = not (report.imported or report.booked or report.unbilled or answers)
         return ActionOutcome(report, summary, findings, is_idle=is_idle)
 
 

@@ -144,6 +144,7 @@ def erase_member(db: Connection, member_id: str) -> None:
         (member_id,),
     )
     db.execute("DELETE FROM answers WHERE member_id = ?", (member_id,))
+    db.execute("DELETE FROM operator_totals WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM correction_reasons WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM ended_holdings WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM timeline WHERE key || ':' LIKE '%:' || ? || ':%'", (member_id,))

@@ -18,7 +18,7 @@ from gridpact.community.readings.deliveries import (
 )
 from gridpact.community.readings.message_log import read_logged_cancellations
 from gridpact.core.text.translation import DayRange, Message
-from gridpact.energy.metering.messages.files import read_cancellations, read_message_file
+from gridpact.energy.metering.messages.files import read_message_file, scan_file
 from gridpact.energy.metering.messages.types import INTERVALS_S
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import days_between, edges_s, slots_of_days
@@ -37,8 +37,15 @@ def describe_cancelled(office: Office, first_day: date, last_day: date) -> Itera
     folder, zone = office.folder, office.settings.zone
     by_point: defaultdict[str, list[Cancellation]] = defaultdict(list)
     named_days: defaultdict[str, set[date]] = defaultdict(set)
-    files = map(read_cancellations, (folder / CANCELLATIONS).glob("[!.]*"))
-    for item in set(read_logged_cancellations(folder)).union(*files):
+    files = list(map(scan_file, (folder / CANCELLATIONS).glob("[!.]*")))
+    # Earlier releases logged the withdrawal of a total (13006) as a cancellation of readings.
+    withdrawals = {
+        (i.subject, i.version[0]) for f in files for i in f.totals if i.kind == "withdrawal"
+    }
+    logged = {
+        i for i in read_logged_cancellations(folder) if (i.point, i.created_s) not in withdrawals
+    }
+    for item in logged.union(*(file.cancellations for file in files)):
         first, last = (
             datetime.fromtimestamp(time_s, zone).date() for time_s in (item.start_s, item.end_s)
         )
@@ -63,7 +70,7 @@ def describe_cancelled(office: Office, first_day: date, last_day: date) -> Itera
                 relevant = [
                     curve
                     for curve in curves
-                    if curve.created_s <= item.created_s or not is_foreign(curve.community, own_ids)
+                    if curve.version <= item.version or not is_foreign(curve.community, own_ids)
                 ]
                 starts_s |= _list_cancelled(item, relevant, lost_starts_s)
         days = {datetime.fromtimestamp(start_s, zone).date() for start_s in starts_s}
@@ -89,7 +96,7 @@ def _list_cancelled(
     newer: set[tuple[Role, int]] = set()
     for curve in curves:
         if cancellation.role in {None, curve.role}:
-            is_newer = curve.created_s > cancellation.created_s
+            is_newer = curve.version > cancellation.version
             starts_s = curve.starts_s[
                 curve.flags < (Flag.PROVISIONAL if is_newer else Flag.MISSING)
             ]

@@ -17,7 +17,14 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.deliveries import ARCHIVE, CANCELLATIONS
 from gridpact.community.readings.import_log import hash_file
-from gridpact.community.readings.inbox import IMPORTED, INBOX, REJECTED, STATEMENTS
+from gridpact.community.readings.inbox import (
+    IMPORTED,
+    INBOX,
+    REJECTED,
+    SET_ASIDE,
+    STATEMENTS,
+    UNKNOWN,
+)
 from gridpact.community.readings.message_log import erase_logged_points
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, read_text, write_atomically
@@ -105,8 +112,7 @@ def _list_files(folder: Path) -> list[Path]:
 
 def _is_archived(folder: Path, path: Path) -> bool:
     return path.parent in {
-        folder / INBOX / IMPORTED,
-        folder / INBOX / REJECTED,
+        *(folder / INBOX / name for name in (IMPORTED, REJECTED, SET_ASIDE, UNKNOWN)),
         folder / ARCHIVE,
         folder / CANCELLATIONS,
     }

@@ -31,6 +31,9 @@ def require_directions(
 ) -> tuple[MeterData, dict[str, Role]]:
     """Flag a direction as missing on exactly the days for which the member table needs it.
 
+    The other direction is cleared. Some grid operators repeat a member's feed-in under the id of
+    their consumption point.
+
     Returns:
         The data, and the role that no message has, for each such point with both directions.
     """
@@ -42,6 +45,7 @@ def require_directions(
         meters[series.meter].append(series)
     counts = np.diff([*data.first_slots, len(data.starts_s)])
     days, added, absent = np.repeat([day.toordinal() for day in data.days], counts), [], {}
+    excluded = []
     for meter, own in meters.items():
         takes, gives = np.zeros((2, len(days)), np.bool_)
         for holding in holdings[key_of(meter)]:
@@ -60,10 +64,20 @@ def require_directions(
                 added += side
                 if (takes & gives & (own[0].flags < Flag.FILLED)).any():
                     absent[holdings[key_of(meter)][0].point] = role
+            is_spare = (takes | gives) & ~is_needed
+            if any(series.energy_wh[is_spare].any() for series in side):
+                excluded.append(meter)
             for series in side:
-                is_spare = (takes | gives) & ~is_needed & (series.flags >= Flag.FILLED)
                 series.energy_wh[is_spare], series.flags[is_spare] = 0, Flag.MEASURED
-    return replace(data, series=[*data.series, *added]), absent
+    notes = list(data.notes)
+    if excluded:
+        text = Message(
+            "The messages also have a direction that the member table excludes for {points}. It is "
+            "not billed.",
+            points=_join_points(excluded),
+        )
+        notes.append(text)
+    return replace(data, series=[*data.series, *added], notes=notes), absent
 
 
 def describe_unseen_directions(
@@ -89,8 +103,12 @@ def describe_absent(absent: Collection[str]) -> Iterator[Message]:
             "The messages have only one direction of {points}, but the member table expects "
             "consumption and feed-in. Wait for the other direction. If there is none, first enter "
             "the only direction in the table.",
-            points=", ".join(points[:NAMED_MAX]) + (", …" if points[NAMED_MAX:] else ""),
+            points=_join_points(points),
         )
+
+
+def _join_points(points: Sequence[str]) -> str:
+    return ", ".join(points[:NAMED_MAX]) + (", …" if points[NAMED_MAX:] else "")
 
 
 def _has_energy(office: Office, member: str, point: str, role: Role) -> bool:

@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 INBOX, HELD = "inbox", "inbox-held.json"
 IMPORTED, REJECTED, STATEMENTS = "imported", "rejected", "statements"
 """Folders in the inbox for the files that need no more attention."""
+SET_ASIDE, UNKNOWN = "set-aside", "unknown"
+"""Folders in the inbox for messages without readings to bill, and for those of unknown kinds."""
 DETAILS_SHOWN = 3
 MIN_AGE_S = 60
 """A file that changed more recently may still be being written."""

@@ -61,14 +61,14 @@ def read_member_readings(
     """
     finder = PointFinder(members)
     data = read_meter_files(files, replace(options, meter_of=finder.identify_column))
-    notes = [*(file_format.description for file_format in data.formats), *data.notes]
-    if len(data.formats) > 1 and data.formats[0].delivery:
-        notes[: len(data.formats)] = [
-            Message("{number} files with messages of a grid operator", number=len(data.formats))
-        ]
     absent: dict[str, Role] = {}
     if is_message := any(file_format.delivery for file_format in data.formats):
         data, absent = require_directions(data, members)
+    notes = [*(file_format.description for file_format in data.formats), *data.notes]
+    if len(data.formats) > 1 and is_message:
+        notes[: len(data.formats)] = [
+            Message("{number} files with messages of a grid operator", number=len(data.formats))
+        ]
     zone = parse_zone(options.time_zone)
     if report := map_report(data, members, zone):
         return MeterFiles(report, data.formats, notes, list(describe_excess(data, zone)), absent)

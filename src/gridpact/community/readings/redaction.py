@@ -25,7 +25,10 @@ DEPTH_MAX = 3
 _POINT_ELEMENTS = {"MeteringPoint", "VSENationalID"}
 _RECORD_ELEMENTS = {"MeteringData", "MPListData"}
 """Elements that hold one metering point of several, in SDAT-CH and in ebUtilities' ECMPList."""
-_XML = re.compile(rb"(\xef\xbb\xbf)?\s*<.*?[<:](MeteringPoint|VSENationalID)[\s>]", re.DOTALL)
+_XML = re.compile(
+    rb"(\xef\xbb\xbf)?\s*<.*?[<:](MeteringPoint|VSENationalID|AggregatedMeteredData\w*)[\s>]",
+    re.DOTALL,
+)
 _EDIFACT = re.compile(rb"(?:\xef\xbb\xbf)?\s*(?:UNA(.)(.).(.).(.)|(?=UNB\+))", re.DOTALL)
 _BROKEN_ARCHIVE = (zipfile.BadZipFile, zlib.error, LZMAError, OSError, EOFError, RuntimeError)
 

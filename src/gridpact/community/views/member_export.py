@@ -10,6 +10,7 @@ from gridpact.community.database.answers import read_answers
 from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.database.meter_names import read_meter_names
+from gridpact.community.database.operator_totals import read_operator_totals
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
@@ -82,6 +83,9 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         "ended_holdings": read_ended_holdings(folder).get(person.id),
         "supplier_prices": prices and prices._asdict(),
         "meter_names": read_meter_names(folder).get(person.id),
+        "operator_totals": [
+            row._asdict() for row in read_operator_totals(folder) if row.member == person.id
+        ],
         "pseudonyms": office.pseudonyms.secret
         and {held.point: ledger_point_id(office, held.point) for held in person.member.holdings},
         "eda_messages": read_events(folder, person.id),

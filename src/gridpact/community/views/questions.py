@@ -19,6 +19,7 @@ from gridpact.community.views.member_questions import (
     ask_about_plants,
     ask_about_terms,
 )
+from gridpact.community.views.message_questions import ask_about_totals, ask_about_unknown_messages
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.text.translation import join_messages, verbatim
 
@@ -49,6 +50,8 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_fees(office),
         *ask_about_plants(office, people),
         *ask_about_devices(office, people),
+        *ask_about_totals(office, people),
+        *ask_about_unknown_messages(office),
         *ask_about_shares(office, people),
         *_ask_about_lasting_warnings(office),
     )
@@ -70,8 +73,13 @@ def check_questions(office: Office, period: str) -> list[Finding]:
     """Return the findings of the open questions that can change a period's documents."""
     last_day = office.settings.days_of(period)[1]
     # The other plain questions change no document, and some are slow to find.
-    members = [person.member for person in read_people(office.folder) if not person.is_forgotten]
-    plain = (*ask_about_terms(office, members), *ask_about_columns(office), *ask_about_fees(office))
+    people = [person for person in read_people(office.folder) if not person.is_forgotten]
+    plain = (
+        *ask_about_terms(office, [person.member for person in people]),
+        *ask_about_columns(office),
+        *ask_about_fees(office),
+        *ask_about_totals(office, people),
+    )
     # A replacement has the values of its period, and `check_facts` names those that differ.
     dated = [] if period in office.issued_periods() else list_timeline_questions(office)
     return [

@@ -18,7 +18,8 @@ from gridpact.community.witness.points import PointMatcher, read_member_points
 from gridpact.community.witness.store import KnownFile, open_store
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.folders import describe_skipped, expand_folders
-from gridpact.energy.metering.messages.files import is_message_file
+from gridpact.energy.metering.messages.content import Cause
+from gridpact.energy.metering.messages.files import is_message_file, scan_file
 from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.types import ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
@@ -117,7 +118,9 @@ def import_files(
             days = _store_tables(store, data, delivery, time_zone)
             notes += map(str, (*(item.description for item in data.formats), *data.notes))
         for path in messages:
-            days |= store_messages(store, path, delivery, time_zone)
+            content = scan_file(path)
+            days |= store_messages(store, path, content, delivery, time_zone)
+            notes += (f"{path.name}: {remark.text}" for remark in content.remarks)
         series = store.read_series()
         present = {series[number] for day in days for number, _ in store.read_values(str(day))}
     formats = remember_formats(folder / WITNESS, data.formats) if data and not is_dry_run else []
@@ -180,7 +183,11 @@ def _read_inbox_file(
             return known
         file = KnownFile(digest, (known or file).delivery)
         if is_message_file(path):
-            store_messages(store, path, file.delivery, time_zone)
+            content = scan_file(path)
+            store_messages(store, path, content, file.delivery, time_zone)
+            # Holding a file is the only way in which the witness's inbox can name it.
+            if not content.curves and (texts := content.list_texts(Cause.UNKNOWN, Cause.TEST)):
+                raise InputError([Problem(path.name, texts[0])])
         else:
             data = _read_tables(folder, [path], {}, time_zone, matcher)
             _store_tables(store, data, file.delivery, time_zone)

@@ -5,15 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from datetime import date, datetime
 from typing import TYPE_CHECKING
-from zipfile import is_zipfile
 
 import numpy as np
 
 from gridpact.community.readings.operator_values import list_operator_values
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.messages.assembly import find_days, read_messages
-from gridpact.energy.metering.messages.files import read_cancellations, read_message_file
-from gridpact.energy.metering.messages.types import CANCELLATION
+from gridpact.energy.metering.messages.content import Cause, Content
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.types import Flag, ReadOptions
 from gridpact.energy.tables.calendar import days_between, midnight_s, parse_zone
@@ -28,21 +26,18 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.messages.types import Cancellation, LoadCurve
 
 
-def store_messages(store: WitnessStore, path: Path, delivery: int, time_zone: str) -> set[date]:
+def store_messages(
+    store: WitnessStore, path: Path, content: Content, delivery: int, time_zone: str
+) -> set[date]:
     """Merge a file's messages with the stored ones, and return the days that they concern.
 
     Raises:
         InputError: a message is faulty, or contradicts an earlier one.
     """
-    zone = parse_zone(time_zone)
-    try:
-        curves = read_message_file(path)
-    except InputError as error:
-        days = _cancel(store, path, delivery, time_zone)
-        # The other messages of a ZIP archive may have readings.
-        if error.problems[0].message != str(CANCELLATION) or is_zipfile(path):
-            raise
-        return days
+    zone, curves = parse_zone(time_zone), content.curves
+    cancelled = _cancel(store, path, content.cancellations, delivery, time_zone)
+    if faults := content.list_texts(Cause.FAULT):
+        raise InputError([Problem(path.name, faults[0])])
     pieces = [piece for curve in curves for piece in _split_by_day(curve, zone)]
     versions: defaultdict[str, list[LoadCurve]] = defaultdict(list)
     for curve in curves:
@@ -58,13 +53,19 @@ def store_messages(store: WitnessStore, path: Path, delivery: int, time_zone: st
     days = _merge(store, path, versions, delivery, time_zone)
     for day, piece in pieces:
         store.add_curve(store.add_series((piece.point,)), day, piece)
-    return days
+    return days | cancelled
 
 
-def _cancel(store: WitnessStore, path: Path, delivery: int, time_zone: str) -> set[date]:
+def _cancel(
+    store: WitnessStore,
+    path: Path,
+    cancellations: Sequence[Cancellation],
+    delivery: int,
+    time_zone: str,
+) -> set[date]:
     """Apply a file's cancellations, so that the values count as gaps until they are replaced."""
     days, zone = set(), parse_zone(time_zone)
-    for item in read_cancellations(path):
+    for item in cancellations:
         series = store.add_series((item.point,))
         store.add_cancellation(series, item)
         first, last = (datetime.fromtimestamp(s, zone).date() for s in (item.start_s, item.end_s))
@@ -114,7 +115,7 @@ def _blank(curve: LoadCurve, cancellations: Sequence[Cancellation]) -> LoadCurve
     """Return a curve in which the cancelled values are missing."""
     for item in cancellations:
         is_foreign = len({item.community, curve.community} - {""}) > 1
-        if curve.created_s <= item.created_s and item.role in {None, curve.role} and not is_foreign:
+        if curve.version <= item.version and item.role in {None, curve.role} and not is_foreign:
             is_cancelled = (item.start_s <= curve.starts_s) & (curve.starts_s < item.end_s)
             flags = np.where(is_cancelled, Flag.MISSING.value, curve.flags).astype(np.uint8)
             curve = curve._replace(flags=flags)

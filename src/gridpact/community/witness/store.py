@@ -207,7 +207,8 @@ class WitnessStore:
     def add_curve(self, series: int, day: date, curve: LoadCurve) -> None:
         """Store a message's values of one day, with which later messages are merged."""
         arrays = curve.starts_s.astype(_WH), curve.wh.astype(_WH), curve.flags
-        content = msgspec.msgpack.encode((*curve[:5], *(array.tobytes() for array in arrays)))
+        data = (array.tobytes() for array in arrays)
+        content = msgspec.msgpack.encode((*curve[:5], *data, curve.sent_s))
         self._db.execute("INSERT INTO curves VALUES (?, ?, ?)", (series, day.isoformat(), content))
 
     def read_curves(self, series: int, first: date, last: date) -> list[LoadCurve]:
@@ -218,7 +219,10 @@ class WitnessStore:
             point, role, created_s, community, interval_s, *data = msgspec.msgpack.decode(content)
             starts_s, wh = np.frombuffer(data[0], _WH), np.frombuffer(data[1], _WH)
             head = point, Role(role), created_s, community, interval_s
-            curves.append(LoadCurve(*head, starts_s, wh, np.frombuffer(data[2], np.uint8)))
+            # Earlier releases stored no time of the envelope after the flags.
+            curves.append(
+                LoadCurve(*head, starts_s, wh, np.frombuffer(data[2], np.uint8), *data[3:])
+            )
         return curves
 
     def add_cancellation(self, series: int, cancellation: Cancellation) -> None:

@@ -21,7 +21,7 @@ from gridpact.energy.metering.detection.repetition import join_tables, names_its
 from gridpact.energy.metering.detection.units import contradicts_stated_unit
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.messages.assembly import read_messages
-from gridpact.energy.metering.messages.files import explain_other_message, is_message_file
+from gridpact.energy.metering.messages.files import is_message_file, read_contents
 from gridpact.energy.metering.meter_file import MeterFile
 from gridpact.energy.metering.profile_layout import ProfileLayouts
 from gridpact.energy.metering.series_merger import Part, SeriesMerger
@@ -102,15 +102,26 @@ def _advise_options(problem: Problem) -> Problem:
 def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     """Read files as `read_meter_files` does, but flag every gap as missing."""
     policy = read_policy(options.settings)
-    messages = dict.fromkeys(filter(is_message_file, files))
-    others = [path for path in files if path not in messages]
-    if unread := [Problem(p.name, text) for p in others if (text := explain_other_message(p))]:
-        raise InputError(unread)
-    if messages:
-        if others:
-            text = Message("is not a message of a grid operator; import it separately from those")
-            raise InputError([Problem(path.name, text) for path in others])
-        return read_messages(list(messages), options)
+    contents = read_contents(p for p in files if p not in options.parsed and is_message_file(p))
+    parsed = {**options.parsed, **{path: content.curves for path, content in contents.items()}}
+    billed = [path for path in dict.fromkeys(files) if parsed.get(path)]
+    others = [path for path in files if path not in parsed]
+    unused = [(path.name, item.text) for path in contents for item in contents[path].remarks]
+    if billed and others:
+        text = Message("is not a message of a grid operator; import it separately from those")
+        raise InputError([Problem(path.name, text) for path in others])
+    if billed:
+        data = read_messages(billed, replace(options, parsed=parsed))
+    elif others or not files:
+        data = _read_tables(others, options, policy)
+    else:
+        unused = unused or [(files[0].name, Message("The messages have no energy that is billed."))]
+        raise InputError([Problem(*item) for item in unused])
+    notes = [join_messages(": ", verbatim(name), text) for name, text in unused]
+    return replace(data, notes=[*data.notes, *notes])
+
+
+def _read_tables(files: Sequence[Path], options: ReadOptions, policy: DataPolicy) -> MeterData:
     delimiter = DELIMITERS.get(options.settings.get("delimiter", ""))
     tables: list[Table] = []
     problems: list[Problem] = []

@@ -55,6 +55,20 @@ def test_different_values_of_the_same_age_are_rejected(tmp_path):
         read(tmp_path, mscons("P1", VALUES, CREATED), mscons("P1", other, CREATED))
 
 
+def test_the_envelope_decides_between_messages_of_the_same_date(tmp_path):
+    later = mscons("P1", VALUES, CREATED).replace(b"260101:0000", b"260101:0001")
+    earlier = mscons("P1", dict.fromkeys(VALUES, 1), CREATED)
+    # An older message stays older, however late it is sent.
+    oldest = mscons("P1", dict.fromkeys(VALUES, 2), CREATED - STEP).replace(b"+2601", b"+2701")
+    for order in ((later, earlier, oldest), (oldest, earlier, later)):
+        assert read(tmp_path, *order)[0].energy_wh.tolist() == list(VALUES.values())
+
+
+def test_a_swiss_load_profile_with_the_old_use_case_is_billed(tmp_path):
+    message = mscons("P1", VALUES, CREATED).replace(b"UNS+D", b"RFF+Z13:13008'UNS+D")
+    assert read(tmp_path, message)[0].energy_wh.sum() == sum(VALUES.values())
+
+
 @pytest.mark.parametrize(
     ("write", "old", "new"),
     [

@@ -18,6 +18,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
     return [
         *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
         *plan.shapes,
+        *plan.unbilled.findings,
         *list_findings("other_community", Level.CONFIRM, plan.foreign),
         *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),

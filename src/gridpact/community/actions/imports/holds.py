@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
-from zipfile import is_zipfile
 
 from gridpact.community.actions.imports import importer
 from gridpact.community.actions.imports.checks import check_import
-from gridpact.community.eda.answers import HEAD_BYTES
+from gridpact.community.eda.answers import HEAD_BYTES, SIGNATURE
 from gridpact.community.findings import Level
 from gridpact.community.readings.inbox import Reason
-from gridpact.core.errors import InputError
-from gridpact.energy.metering.messages.types import CANCELLATION, TEST
+from gridpact.core.errors import InputError, Problem
+from gridpact.energy.metering.messages.content import Cause
 from gridpact.energy.metering.types import AmbiguousFormatError
 
 if TYPE_CHECKING:
@@ -21,7 +20,13 @@ if TYPE_CHECKING:
 
     from gridpact.community.actions.imports.importer import Import
     from gridpact.community.office import Office
-    from gridpact.energy.metering.messages.types import LoadCurve
+    from gridpact.energy.metering.messages.content import Content
+
+_REJECTIONS = {
+    Cause.FAULT: Reason.FAULTY,
+    Cause.CANCELLATION: Reason.CANCELLATION,
+    Cause.TEST: Reason.TEST,
+}
 
 
 class Hold(NamedTuple):
@@ -35,25 +40,28 @@ class Hold(NamedTuple):
     """Whether the reason would be overlooked if each metering point were checked alone."""
 
 
-def explain_rejection(path: Path, error: InputError) -> Hold:
-    """Return the reason to hold a file whose messages cannot be read."""
-    reasons = {str(TEST): Reason.TEST, str(CANCELLATION): Reason.CANCELLATION}
-    # The other messages of a ZIP archive may have readings that must be billed.
-    reason = None if is_zipfile(path) else reasons.get(error.problems[0].message)
-    return Hold(reason or Reason.FAULTY, str(error).splitlines())
+def explain_rejection(path: Path, content: Content) -> Hold | None:
+    """Return the reason to hold a file that is faulty, or that only tests or cancels."""
+    for cause, reason in _REJECTIONS.items():
+        texts = content.list_texts(cause)
+        if texts and (cause is Cause.FAULT or not (content.curves or content.totals)):
+            return Hold(reason, [str(Problem(path.name, texts[0]))])
+    return None
 
 
 def is_eda_message(path: Path) -> bool:
-    """Tell whether a file has the header that all ebUtilities messages share."""
+    """Tell whether a file is an answer to an EDA request, or an error report of EDA's gateway."""
     try:
         with path.open("rb") as file:
-            return b"MarketParticipantDirectory" in file.read(HEAD_BYTES)
+            head = file.read(HEAD_BYTES)
+            # An uncompressed ZIP archive shows its first message, but may also have readings.
+            return not head.startswith(b"PK") and bool(SIGNATURE.search(head))
     except OSError:  # The reader of tables reports why the file cannot be opened.
         return False
 
 
 def examine_files(
-    office: Office, paths: Sequence[Path], today: date, parsed: Mapping[Path, Sequence[LoadCurve]]
+    office: Office, paths: Sequence[Path], today: date, parsed: Mapping[Path, Content]
 ) -> Import | Hold:
     """Return the import of some files, or the reason to hold them."""
     try:

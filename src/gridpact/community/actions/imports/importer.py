@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
+from gridpact.community.actions.imports.unbilled import Unbilled, examine_unbilled
 from gridpact.community.csv_files import csv_bytes
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
@@ -64,10 +65,12 @@ from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.community.readings.versions import describe_unknown_age
-from gridpact.core.errors import Problem
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.metering.folders import describe_skipped, expand_folders
+from gridpact.energy.metering.messages.content import Cause, Content
+from gridpact.energy.metering.messages.files import is_message_file, read_contents
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.ledger.days.intervals import slot_wh
 
@@ -78,7 +81,6 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
-    from gridpact.energy.metering.messages.types import LoadCurve
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.ledger.days.types import MarkedEnergy
 
@@ -136,13 +138,14 @@ class Import(NamedTuple):
     """Warnings about stored readings that may be newer than the messages that change them."""
     imbalance: list[Message]
     """Warnings about invoiced days whose allocation the import leaves unbalanced."""
-    span: tuple[date, date]
-    """The first and the last day in the files."""
+    span: tuple[date, date] | None
+    """The first and the last day of the files' readings; None if they have none."""
     formats: Sequence[FileFormat]
     digests: list[str]
     """SHA-256 digests of the files."""
     cancellations: list[Path]
-    """The cancellations that come with another folder's archive of messages."""
+    """The files with cancellations, among the messages or in another folder's archive."""
+    unbilled: Unbilled
 
     @property
     def left_out(self) -> list[str]:
@@ -190,7 +193,7 @@ def import_of(
     *,
     estimates: bool,
     mapped: Sequence[FormatProfile] = (),
-    parsed: Mapping[Path, Sequence[LoadCurve]] | None = None,
+    parsed: Mapping[Path, Content] | None = None,
 ) -> Import:
     """Read meter files and plan the ledger transactions for them.
 
@@ -211,13 +214,20 @@ def import_of(
     require_enrolled(office, people)
     members = [item.member for item in people]
     digests = [hash_file(path) for path in files if path.is_file()]
+    contents = {path: parsed[path] for path in files if parsed and path in parsed}
+    contents |= read_contents(p for p in files if p not in contents and is_message_file(p))
+    unbilled = examine_unbilled(office, contents)
+    cancellations += [path for path, content in contents.items() if content.cancellations]
+    if not (files := [path for path in files if path not in contents or contents[path].curves]):
+        plan = _plan_without_readings(contents, unbilled)
+        return plan._replace(doubts=[*skipped_files], digests=digests, cancellations=cancellations)
     confirmed = [*mapped, *load_formats(office.folder).values()]
     options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
     options = replace(
         options,
         list_earlier=partial(list_archived, office.folder),
         communities=read_own_ids(office),
-        parsed=parsed or {},
+        parsed={path: content.curves for path, content in contents.items()},
     )
     readings, formats, about_files, skipped, absent = read_member_readings(files, members, options)
     # Only chosen and detected profiles are remembered.
@@ -230,9 +240,11 @@ def import_of(
     if readings.stated:
         reported = points_of(readings)
         warnings.extend(contradictions(reported, members, is_partial=is_partial))
-        if not is_partial:
+        # The operator applies the key within each community id, and the table has no such groups.
+        has_one_id = len(office.settings.eda.community_ids) < 2
+        if has_one_id and not is_partial:
             differing = mode.compare_allocation(readings, members)
-        elif whole := set(map(str, list_whole_days(readings, members))):
+        elif has_one_id and (whole := set(map(str, list_whole_days(readings, members)))):
             # A key's allocation depends on all metering points, and messages may have only some.
             compared = mode.compare_allocation(readings, members)
             differing = [item for item in compared if item.start[:10] in whole]
@@ -330,6 +342,52 @@ def import_of(
         formats=formats,
         digests=digests,
         cancellations=cancellations,
+        unbilled=unbilled,
+    )
+
+
+def _plan_without_readings(contents: Mapping[Path, Content], unbilled: Unbilled) -> Import:
+    """Return the import of messages that are only recorded or set aside."""
+    problems = [
+        Problem(path.name, text)
+        for path, content in contents.items()
+        for text in content.list_texts(Cause.UNKNOWN, Cause.TEST, Cause.CANCELLATION)
+    ]
+    if not contents or (problems and not unbilled.totals):
+        raise InputError(
+            problems or [Problem(Message("files"), Message("no meter file was given"))]
+        )
+    return Import(
+        days=[],
+        taken_wh=0,
+        fed_in_wh=0,
+        settled=[],
+        waiting={},
+        silent=[],
+        estimated={},
+        marks=Marks({}, {}),
+        ignored={},
+        about_files=[],
+        gaps={},
+        doubts=[],
+        foreign=[],
+        gross_values=[],
+        differences=[],
+        tasks=[],
+        operator_points=None,
+        changes=[],
+        comparison=Comparison([], [], None),
+        shapes=[],
+        totals={},
+        replaces=False,
+        awaits_rest=False,
+        unknown_age=[],
+        imbalance=[],
+        span=None,
+        formats=[],
+        digests=[],
+        cancellations=[],
+        unbilled=unbilled,
     )
 
 
@@ -365,6 +423,7 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
     for cancellation in plan.cancellations:
         archive_cancellation(office.folder, cancellation)
     archive_messages(office.folder, plan.formats)
+    plan.unbilled.save(office.folder)
     if plan.differences:
         path = differences_file(office, plan)
         make_folder(path.parent)

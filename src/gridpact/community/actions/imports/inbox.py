@@ -8,7 +8,6 @@ from datetime import date
 from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
-from zipfile import is_zipfile
 
 from gridpact.community import clock
 from gridpact.community.actions.bookings import Report
@@ -23,6 +22,7 @@ from gridpact.community.actions.imports.holds import (
 from gridpact.community.actions.imports.importer import Import
 from gridpact.community.actions.imports.repeats import find_needed
 from gridpact.community.actions.imports.statements import classify_file, examine_statement
+from gridpact.community.actions.imports.unbilled import examine_unbilled
 from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.types import Session
 from gridpact.community.banking.recognition import Resemblance
@@ -42,7 +42,9 @@ from gridpact.community.readings.inbox import (
     IMPORTED,
     INBOX,
     MIN_AGE_S,
+    SET_ASIDE,
     STATEMENTS,
+    UNKNOWN,
     FileState,
     HeldFile,
     Reason,
@@ -54,12 +56,8 @@ from gridpact.community.readings.inbox import (
 from gridpact.core.errors import InputError
 from gridpact.core.files import make_folder
 from gridpact.energy.metering.messages.assembly import find_days
-from gridpact.energy.metering.messages.files import (
-    is_message_file,
-    read_cancellations,
-    read_message_file,
-)
-from gridpact.energy.metering.messages.types import LoadCurve
+from gridpact.energy.metering.messages.content import Cause, Content
+from gridpact.energy.metering.messages.files import is_message_file, scan_file
 from gridpact.node.client.outages import NodeDownError
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.node.storage.errors import store_errors
@@ -82,9 +80,11 @@ class InboxReport(NamedTuple):
     arriving: list[str]
     """Names of files that may still be being written."""
     warnings: list[Finding]
-    """Warnings about the imported files, which were no reason to hold them."""
+    """Findings on the files that were no reason to hold them."""
     booked: dict[str, Report]
     """The bookings of bank statements by file name."""
+    unbilled: list[str]
+    """Names of the files whose messages were only recorded or set aside."""
 
 
 def process_inbox(
@@ -112,10 +112,10 @@ def process_inbox(
     for path, state in scan_inbox(folder).items():
         if not is_complete(state, now_s, min_age_s):
             report.arriving.append(path.name)
-        elif is_message_file(path):
-            messages[path] = state
         elif is_eda_message(path):
             inbox_pass.hold_eda_message(path, state, (unused or {}).get(path.name))
+        elif is_message_file(path):
+            messages[path] = state
         elif resemblance := classify_file(office, path):
             statements[path] = state, resemblance
         else:
@@ -139,8 +139,8 @@ class _InboxPass:
         self.held_before = read_list(office.folder / HELD, HeldFile)
         self._held_by_name = {held.name: held for held in self.held_before}
         self._stored_count = len(self.held_before)
-        self._parsed: dict[Path, list[LoadCurve]] = {}
-        self.report = InboxReport({}, [], [], [], [], {})
+        self._parsed: dict[Path, Content] = {}
+        self.report = InboxReport({}, [], [], [], [], {}, [])
 
     def hold_eda_message(self, path: Path, state: FileState, finding: Finding | None) -> None:
         """Hold an ebUtilities message that has no readings, and that was not used as an answer."""
@@ -164,24 +164,20 @@ class _InboxPass:
         held, own_ids = {item.sha256 for item in self.held_before}, read_own_ids(self._office)
         # Held messages form their own batch, so that new ones neither hide nor share their fault.
         batches: dict[bool, _Batch] = {False: {}, True: {}}
+        unbilled, unknown = {}, set()
         for path, state in states.items():
-            if self._register(path, state, imported):
-                try:
-                    curves = self._parsed[path] = read_message_file(path)
-                except InputError as error:
-                    ids = {item.community for item in read_cancellations(path)}
-                    # The other messages of a ZIP archive may be ours.
-                    foreign = None if is_zipfile(path) else self._check_ids(ids, own_ids)
-                    if ids and not foreign:
-                        archive_cancellation(self._office.folder, path)
-                    self._conclude([path], foreign or explain_rejection(path, error))
-                    continue
-                if foreign := self._check_ids({curve.community for curve in curves}, own_ids):
-                    self._conclude([path], foreign)
-                elif key := frozenset((curve.point, curve.community) for curve in curves):
-                    batches[self._digests[path] in held].setdefault(key, []).append(path)
-                else:  # It has only series that are not billed, such as reactive energy.
-                    move_file(path, self._office.folder / INBOX / IMPORTED)
+            if not self._register(path, state, imported):
+                continue
+            content = self._parsed[path] = scan_file(path)
+            if content.list_texts(Cause.UNKNOWN):
+                unknown.add(path)
+            if hold := self._screen(path, content, own_ids):
+                self._conclude([path], hold)
+            elif key := frozenset((curve.point, curve.community) for curve in content.curves):
+                batches[self._digests[path] in held].setdefault(key, []).append(path)
+            else:
+                unbilled[path] = content
+        self._file_unbilled(unbilled, unknown)
         self._import_batch(batches[False])
         # A message that has just been held may be the missing piece of those held before.
         waiting = {item.name: item for item in self.report.held}
@@ -195,8 +191,35 @@ class _InboxPass:
         imported = read_imported(self._office.folder)
         for path, state in states.items():
             if self._digests[path] in imported and read_file_state(path) == state:
+                if path in unknown:
+                    move_file(path, self._office.folder / INBOX / UNKNOWN)
                 with store_errors(path):
-                    path.unlink()  # Its import has copied it to the archive.
+                    path.unlink(missing_ok=True)  # Its import has copied it to the archive.
+
+    def _screen(self, path: Path, content: Content, own_ids: set[str]) -> Hold | None:
+        """Archive a file's cancellations, and return the reason to hold it without a plan."""
+        is_faulty = bool(content.list_texts(Cause.FAULT))
+        ids = {item.community for item in content.curves} | {
+            item.community for item in content.cancellations
+        }
+        # The part of a faulty file that could not be read may be ours.
+        foreign = None if is_faulty else self._check_ids(ids, own_ids)
+        if content.cancellations and not foreign:
+            archive_cancellation(self._office.folder, path)
+        if is_faulty:  # Its days are unknown.
+            del self._parsed[path]
+        return foreign or explain_rejection(path, content)
+
+    def _file_unbilled(self, contents: Mapping[Path, Content], unknown: set[Path]) -> None:
+        """Record the totals of files without readings, and move the files out of the inbox."""
+        unbilled = examine_unbilled(self._office, contents)
+        unbilled.save(self._office.folder)
+        self.report.warnings.extend(unbilled.findings)
+        for path, content in contents.items():
+            if read_file_state(path) == self._states[path]:
+                name = UNKNOWN if path in unknown else IMPORTED if content.totals else SET_ASIDE
+                move_file(path, self._office.folder / INBOX / name)
+                self.report.unbilled.append(path.name)
 
     def book_statements(
         self, files: Mapping[Path, tuple[FileState, Resemblance]], session: Session
@@ -301,7 +324,7 @@ class _InboxPass:
 
     def _find_days(self, path: Path) -> tuple[date, date] | None:
         """Return the first and the last day of a file's messages, if they have been read."""
-        curves = self._parsed.get(path)
+        curves = self._parsed.get(path, Content()).curves
         return find_days(curves, self._office.settings.zone) if curves else None
 
     def _conclude(self, paths: Sequence[Path], outcome: Import | Hold | None) -> None:

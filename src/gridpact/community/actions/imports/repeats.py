@@ -13,6 +13,7 @@ from gridpact.community.readings.deliveries import list_lost
 from gridpact.community.readings.message_log import DIGEST_LENGTH
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.messages.assembly import find_days
+from gridpact.energy.metering.messages.content import Content
 from gridpact.energy.metering.messages.files import read_message_file
 from gridpact.energy.tables.calendar import days_between
 
@@ -57,7 +58,7 @@ def _fills_gap(office: Office, people: Sequence[Person], path: Path) -> bool:
         }
         if not gaps:  # This is the usual case, which needs no plan.
             return False
-        plan = import_of(office, [path], {}, estimates=False, parsed={path: curves})
+        plan = import_of(office, [path], {}, estimates=False, parsed={path: Content(curves)})
     except InputError:
         return False
     return not gaps.isdisjoint(plan.days)

@@ -55,3 +55,20 @@ CREATE TABLE group_steps (
     name TEXT NOT NULL,
     PRIMARY KEY (member_id, first_day)
 ) STRICT;
+
+-- The grid operator's totals and register readings, with which the load profiles are compared.
+CREATE TABLE operator_totals (
+    kind TEXT NOT NULL CHECK (kind IN ('point', 'community', 'register', 'withdrawal')),
+    subject TEXT NOT NULL,          -- a metering point, or the grid operator's id of the community
+    quantity TEXT NOT NULL,
+    first_day TEXT NOT NULL,
+    end_day TEXT NOT NULL,          -- the day after the last one
+    meter TEXT NOT NULL,
+    document TEXT NOT NULL,
+    member_id TEXT REFERENCES members,
+    created_s REAL NOT NULL,
+    sent_s REAL NOT NULL,
+    wh INTEGER NOT NULL,
+    rounding_wh INTEGER NOT NULL,
+    PRIMARY KEY (kind, subject, quantity, first_day, end_day, meter, document)
+) STRICT;

@@ -24,7 +24,7 @@ from gridpact.energy.tables.calendar import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
     from datetime import tzinfo
     from pathlib import Path
 
@@ -38,8 +38,6 @@ _PROFILE = FormatProfile(
     TimeFormat(("start",)),
     tuple(ColumnRule(role.value, role, "kwh") for pair in _PAIRS for role in pair),
 )
-_FINAL_BONUS_S = 2.0**33
-"""Added to the creation time of a final value, so that no provisional one replaces it."""
 
 
 def read_messages(files: Sequence[Path], options: ReadOptions) -> MeterData:
@@ -85,6 +83,7 @@ def read_messages(files: Sequence[Path], options: ReadOptions) -> MeterData:
     edges, counts = edges_s(slots), list(map(len, slots))
     series = []
     for (point, role), versions in sorted(_group_curves(curves).items()):
+        _require_one_community(point, versions, options.communities)
         merged = _merge_versions(point, role, versions, edges, zone)
         # Earlier messages only complete the days of the new ones, and repeat no other day.
         is_old = np.repeat([day not in new_days[point] for day in days], counts)
@@ -128,6 +127,18 @@ def _group_curves(curves: Sequence[LoadCurve]) -> dict[tuple[str, Role], list[Lo
     return groups
 
 
+def _require_one_community(point: str, curves: Sequence[LoadCurve], ids: Collection[str]) -> None:
+    """Reject a point in two of our communities at once, whose values would replace each other."""
+    own = [curve for curve in curves if curve.community in ids] if len(ids) > 1 else []
+    pairs = {(start, curve.community) for curve in own for start in curve.starts_s.tolist()}
+    if len(pairs) > len({start for start, _ in pairs}):
+        text = Message(
+            "The metering point has readings for the same time under two of your community IDs. "
+            "Bill each of these communities in a folder of its own."
+        )
+        raise InputError([Problem(point, text)])
+
+
 def _merge_versions(
     point: str, role: Role, curves: Sequence[LoadCurve], edges: IntArray, zone: tzinfo
 ) -> MeterSeries:
@@ -146,11 +157,14 @@ def _merge_versions(
     size = slot_count * (slot_s // step_s)
     wh, flags = np.zeros(size, np.int64), np.full(size, Flag.MISSING, np.uint8)
     ranks, is_disputed = np.zeros(size), np.zeros(size, np.bool_)
+    versions = sorted({curve.version for curve in curves})
+    numbers = {version: number for number, version in enumerate(versions, 1)}
     for curve in curves:
         index = (curve.starts_s - edges[0]) // step_s
         is_used = (index >= 0) & (index < size) & (curve.flags != Flag.MISSING)
         index, new_wh, new_flags = index[is_used], curve.wh[is_used], curve.flags[is_used]
-        rank = curve.created_s + _FINAL_BONUS_S * (new_flags != Flag.PROVISIONAL)
+        # A final value outranks every provisional one.
+        rank = numbers[curve.version] + len(versions) * (new_flags != Flag.PROVISIONAL)
         is_tied, wins = rank == ranks[index], rank > ranks[index]
         is_disputed[index] = (is_disputed[index] & ~wins) | (is_tied & (new_wh != wh[index]))
         flags[index[is_tied]] = np.maximum(flags[index], new_flags)[is_tied]

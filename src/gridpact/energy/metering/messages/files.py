@@ -13,55 +13,30 @@ from typing import IO, TYPE_CHECKING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.messages import consumption_record, mscons, sdat
+from gridpact.energy.metering.messages.content import Cause, Content, Item, Remark, contain_fault
 from gridpact.energy.metering.messages.types import Cancellation, LoadCurve, MessageError
 from gridpact.energy.metering.messages.xml_tree import parse_xml
 
 if TYPE_CHECKING:
-    from collections.abc import Generator, Iterable, Sequence
+    from collections.abc import Generator, Iterable, Iterator, Sequence
     from pathlib import Path
 
 MESSAGE_BYTES_MAX, ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX = 32_000_000, 500_000_000, 50_000
 """Limits of one message and of one ZIP archive. The sizes are those after unpacking."""
 _HEAD_BYTES = 4096
-_XML = re.compile(rb"\s*(?=<).*?<(?:[\w.-]+:)?(ConsumptionRecord|ValidatedMeteredData)", re.DOTALL)
 _EDIFACT = re.compile(rb"\s*(?:UNA.{6}\s*)?UNB\WUNO", re.DOTALL)
-_OTHER_XML = re.compile(
-    rb"\s*(?=<).*?<(?:[\w.-]+:)?(?:(AggregatedMeteredData)|"
-    rb"(\w++)(?!:)[^<>]*+>\s*<(?:[\w.-]+:)?MarketParticipantDirectory)",
+_XML = re.compile(
+    rb"\s*(?=<).*?<(?:[\w.-]+:)?(?:(ConsumptionRecord|MarketParticipantDirectory|EDASendError)|"
+    rb"ValidatedMeteredData|AggregatedMeteredData|ESLBillingData|\w+_HeaderInformation)",
     re.DOTALL,
 )
-"""Switzerland's E31, or the root element of any ebUtilities message."""
-_EDA_ANSWERS = ("CMNotification", "CPNotification", "CMRevoke", "ECMPList")
-"""The ebUtilities messages without readings that a community's inbox uses."""
+"""The root or the header of an Austrian message, which is the group, or of a Swiss one."""
 _UNPACK_ERRORS = (OSError, EOFError, RuntimeError, ValueError, zipfile.BadZipFile, zlib.error)
 
 
 def is_message_file(path: Path) -> bool:
     """Tell whether a file is a message, or an archive with one among its first files."""
     return any(_XML.match(head) or _EDIFACT.match(head) for head in _read_heads(path))
-
-
-def explain_other_message(path: Path) -> Message | None:
-    """Name a grid operator's message that has no readings to bill; None for any other file."""
-    match = next(filter(None, map(_OTHER_XML.match, _read_heads(path))), None)
-    if match is None:
-        return None
-    if match[1]:
-        return Message(
-            "It is an SDAT-CH aggregate (E31), which has no readings of single metering points. "
-            "Import the E66 documents instead."
-        )
-    if (kind := match[2].decode()[:40]) in _EDA_ANSWERS:
-        return Message(
-            "It is the EDA message {kind}, which has no readings. Set up EDA in the community's "
-            "settings, and put the uncompressed XML file into its inbox.",
-            kind=kind,
-        )
-    return Message(
-        "It is the EDA message {kind}, which has no readings. Look at it in the EDA portal, and "
-        "import the ConsumptionRecord messages instead.",
-        kind=kind,
-    )
 
 
 def _read_heads(path: Path) -> Generator[bytes, None, None]:
@@ -72,33 +47,51 @@ def _read_heads(path: Path) -> Generator[bytes, None, None]:
             yield stream.read(_HEAD_BYTES).removeprefix(codecs.BOM_UTF8)
 
 
-def read_message_file(path: Path) -> list[LoadCurve]:
-    """Return the billed series of all messages in a file.
+def read_contents(paths: Iterable[Path]) -> dict[Path, Content]:
+    """Return the content of each file.
 
     Raises:
-        InputError: the file is damaged or too large, or has a message that must not be billed.
+        InputError: a file is damaged or too large, or has readings that cannot be read.
     """
-    try:
-        with closing(_read_parts(path)) as parts:
-            return [curve for data in parts for curve in _parse(data)]
-    except MessageError as error:
-        raise InputError([Problem(path.name, error.text)]) from error
-    except _UNPACK_ERRORS as error:
-        text = Message("The file is damaged: {error}. Ask for it again.", error=str(error))
-        raise InputError([Problem(path.name, text)]) from error
+    contents = {path: scan_file(path) for path in paths}
+    if problems := [
+        Problem(path.name, text)
+        for path, content in contents.items()
+        for text in content.list_texts(Cause.FAULT)[:1]
+    ]:
+        raise InputError(problems)
+    return contents
+
+
+def read_message_file(path: Path) -> list[LoadCurve]:
+    """Return the billed series of all messages in a file. It raises as `read_contents` does."""
+    return read_contents([path])[path].curves
 
 
 def read_cancellations(path: Path) -> list[Cancellation]:
     """Return the cancellations in a file, as far as it can be read."""
-    cancellations: list[Cancellation] = []
-    with suppress(MessageError, *_UNPACK_ERRORS), closing(_read_parts(path)) as parts:
-        for data in parts:
-            with suppress(MessageError):
-                if _EDIFACT.match(data[:_HEAD_BYTES]):
-                    cancellations += mscons.read_cancellations(data)
-                elif _XML.match(data[:_HEAD_BYTES]):
-                    cancellations += sdat.read_cancellations(parse_xml(data))
-    return cancellations
+    return scan_file(path).cancellations
+
+
+def scan_file(path: Path) -> Content:
+    """Return the content of a file as far as it can be read, with its faults among the remarks."""
+    content = Content()
+    for item in contain_fault(_read_items(path), Cause.FAULT):
+        content.add(item)
+    if content == Content():
+        text = Message("It has only values that billing does not need, such as reactive energy.")
+        content.add(Remark(Cause.NOT_NEEDED, text))
+    return content
+
+
+def _read_items(path: Path) -> Iterator[Item]:
+    try:
+        with closing(_read_parts(path)) as parts:
+            for data in parts:
+                yield from contain_fault(_parse(data), Cause.FAULT)
+    except _UNPACK_ERRORS as error:
+        text = Message("The file is damaged: {error}. Ask for it again.", error=str(error))
+        raise MessageError(text) from error
 
 
 def _read_parts(path: Path) -> Generator[bytes, None, None]:
@@ -127,14 +120,17 @@ def _check_sizes(sizes: Sequence[int]) -> None:
         )
 
 
-def _parse(data: bytes) -> Iterable[LoadCurve]:
+def _parse(data: bytes) -> Iterator[Item]:
     if _EDIFACT.match(data[:_HEAD_BYTES]):
-        return mscons.read_curves(data)
-    if not (match := _XML.match(data[:_HEAD_BYTES])):
-        raise MessageError(Message("The archive also has other files. Unpack it first."))
-    standard = consumption_record if match[1] == b"ConsumptionRecord" else sdat
-    curves: Iterable[LoadCurve] = standard.read_curves(parse_xml(data))
-    return curves
+        yield from mscons.read_items(data)
+    elif match := _XML.match(data[:_HEAD_BYTES]):
+        yield from (consumption_record if match[1] else sdat).read_items(parse_xml(data))
+    else:
+        text = Message(
+            "The archive also has files that are no messages, and those are set aside. If they "
+            "have readings, unpack them."
+        )
+        yield Remark(Cause.UNKNOWN, text)
 
 
 def _open_parts(

@@ -27,11 +27,6 @@ INTERVALS_S = {900, 1800, 3600}
 _NUMBER = re.compile(r"[0-9]{1,12}(\.[0-9]{1,20})?")
 _YEAR_2100_S = 4_102_444_800
 
-TEST = Message("It is a test message, whose values must not be billed. Delete it.")
-CANCELLATION = Message(
-    "It cancels an earlier message. Ask the grid operator for the values that replace it."
-)
-
 
 class MessageError(Exception):
     """A fault of a message, to which the caller adds the file's name."""
@@ -54,6 +49,13 @@ class LoadCurve(NamedTuple):
     starts_s: IntArray
     wh: IntArray
     flags: NDArray[np.uint8]
+    sent_s: float = 0
+    """Time of the envelope, which orders messages with the same date; 0 if there is none."""
+
+    @property
+    def version(self) -> tuple[float, float]:
+        """The key by which newer messages sort after older ones."""
+        return self.created_s, self.sent_s
 
 
 class Cancellation(NamedTuple):
@@ -68,6 +70,12 @@ class Cancellation(NamedTuple):
     end_s: float
     community: str = ""
     """The grid operator's id of the energy community; empty if the message has none."""
+    sent_s: float = 0
+
+    @property
+    def version(self) -> tuple[float, float]:
+        """The key by which newer messages sort after older ones."""
+        return self.created_s, self.sent_s
 
 
 def build_curve(

@@ -16,7 +16,7 @@ from tests.support import trading_community
 from tests.support.community_folder import KEY, TODAY, join, new_office, take, unlock
 from tests.support.contract_market import new_market, sign_contract
 from tests.support.folder_templates import copy_office
-from tests.support.mailbox_cases import COMMUNITY_ID, set_eda
+from tests.support.mailbox_cases import COMMUNITY_ID, set_eda, set_table
 from tests.support.node_runs import advance, at
 from tests.support.operator_messages import (
     STEP,
@@ -452,8 +452,21 @@ def test_the_setting_decides_which_community_is_ours(tmp_path):
     assert list_held(folder, theirs) == [Reason.FOREIGN]
     assert list_held(folder, ours) == [Reason.FOREIGN]
     assert energy_of(Office.open(folder), "m1", DAYS[0])
-    master_data = b"<MasterData><MarketParticipantDirectory/></MasterData>"
-    assert Reason.EDA in list_held(folder, master_data)
+    answer = b"<CMRevoke><MarketParticipantDirectory/></CMRevoke>"
+    assert Reason.EDA in list_held(folder, answer)
+
+
+def test_several_community_ids_are_imported_but_not_for_one_point_at_once(tmp_path):
+    folder = copy_office(new_office, tmp_path, TABLE).folder
+    set_table(folder, "eda", community_id=["A", "B"])
+    first, second = (
+        write_allocation(ADA, day, 5, community=name) for day, name in zip(DAYS, "AB", strict=True)
+    )
+    assert list_held(folder, first, second) == []
+    assert all(energy_of(Office.open(folder), "m1", day) for day in DAYS)
+    both = write_allocation(ADA, DAYS[0], 9, CREATED + STEP, "B")
+    assert list_held(folder, both) == [Reason.UNREADABLE]
+    assert max(energy_of(Office.open(folder), "m1", DAYS[0]).points[0].allocated_wh) == 5
 
 
 def test_our_message_replaces_a_newer_one_of_another_community(tmp_path):

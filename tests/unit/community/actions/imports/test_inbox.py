@@ -154,7 +154,7 @@ def test_files_that_are_being_written_are_left_alone(office, inbox):
     path = day_file(inbox, DAY)
     os.utime(path, (1000, 1000))  # as a copy that preserves the time of its original
     shutil.copy(path, inbox / "next.csv.part")
-    assert process(office, path.stat().st_ctime + 59) == ({}, [], [], [path.name], [], {})
+    assert process(office, path.stat().st_ctime + 59) == ({}, [], [], [path.name], [], {}, [])
 
 
 def test_a_file_that_changes_while_it_is_read_is_not_imported(office, inbox, monkeypatch):

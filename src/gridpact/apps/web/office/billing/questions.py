@@ -81,6 +81,16 @@ _REMEDIES = {
         Message("Show readings"),
         "/office/readings",
     ),
+    "total_differs": (
+        Message("A total contradicts the readings"),
+        Message("Show readings"),
+        "/office/readings",
+    ),
+    "unknown_message": (
+        Message("A message was not understood"),
+        Message("Show readings"),
+        "/office/readings",
+    ),
     "share_not_repaid": (
         Message("A former member holds shares"),
         Message("Repay"),
@@ -134,7 +144,7 @@ def _build_task(question: Question) -> Task:
         path += f"?{urlencode({'tariff': finding.values['tariff']})}"
     elif finding.code == "share_not_repaid":
         path += f"?repay={question.member}#enter"
-    elif question.member and finding.code != "device_differs":
+    elif question.member and path != "/office/readings":
         action, path = Message("Enter details"), f"/office/members/{question.member}/edit"
     answer = {"question": question.id, "seen": hash_question(question)}
     return Task(title, finding.message, action, path, "help", answer=answer)

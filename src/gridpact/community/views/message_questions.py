@@ -1,0 +1,89 @@
+"""Questions about the grid operator's messages: totals that differ, and unknown kinds."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import timedelta
+from hashlib import sha256
+from typing import TYPE_CHECKING
+
+from gridpact.community.findings import Finding, Level
+from gridpact.community.question_types import Question
+from gridpact.community.readings.inbox import INBOX, UNKNOWN
+from gridpact.community.readings.operator_totals import Contradiction, find_contradictions
+from gridpact.core.text.translation import DayRange, Energy, Message, join_messages
+from gridpact.energy.metering.messages.content import Quantity
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+
+_NAMES: dict[str, Message] = {
+    Quantity.IMPORT: Message("Consumption"),
+    Quantity.ALLOCATED: Message("Consumption from the community"),
+    Quantity.RESIDUAL: Message("Consumption from the grid"),
+    Quantity.EXPORT: Message("Feed-in"),
+    Quantity.SHARED: Message("Feed-in to the community"),
+    Quantity.SURPLUS: Message("Feed-in to the grid"),
+}
+
+
+def ask_about_totals(office: Office, people: Sequence[Person]) -> Iterator[Question]:
+    """Yield a question for each period in which a member's or the community's totals differ."""
+    names = {person.id: person.member.name for person in people}
+    groups: defaultdict[tuple[str, str], list[Contradiction]] = defaultdict(list)
+    for item in find_contradictions(office, people):
+        period = office.settings.period(item.total.end_day - timedelta(1))
+        groups[period, item.total.member or ""].append(item)
+    for (period, member), items in sorted(groups.items()):
+        total, readings_wh = max(items, key=lambda item: abs(item.total.wh - item.readings_wh))
+        text = join_messages(
+            " ",
+            Message(
+                "{name}: {count} total of the grid operator contradicts the readings.",
+                "{name}: {count} totals of the grid operator contradict the readings. This one "
+                "differs most.",
+                name=f"{names[member]}, {total.subject}" if member else office.settings.name,
+                count=len(items),
+            ),
+            Message(
+                "{quantity}, {days}: the total is {stated}, but the readings add up to {summed}.",
+                quantity=_NAMES[total.quantity],
+                days=DayRange(total.first_day, total.end_day - timedelta(1)),
+                stated=Energy(total.wh),
+                summed=Energy(readings_wh),
+            ),
+            Message("That total is the difference of two register readings.")
+            if total.kind == "register"
+            else "",
+            Message("The readings are billed. Ask the grid operator to correct the wrong values."),
+        )
+        yield Question(
+            f"totals:{member or 'community'}:{period}",
+            Finding("total_differs", Level.CONFIRM, text),
+            _hash_values((*item.total[:5], item.total.wh, item.readings_wh) for item in items),
+            member,
+            first_day=min(item.total.first_day for item in items),
+        )
+
+
+def ask_about_unknown_messages(office: Office) -> Iterator[Question]:
+    """Yield a question while the inbox keeps files with messages of an unknown kind."""
+    if names := sorted(path.name for path in (office.folder / INBOX / UNKNOWN).glob("[!.]*")):
+        text = Message(
+            "{count} file in {folder} has a message that was not understood and is not billed: "
+            "{file}. Ask the grid operator whether it has readings.",
+            "{count} files in {folder} have messages that were not understood and are not "
+            "billed, such as {file}. Ask the grid operator whether they have readings.",
+            count=len(names),
+            folder=f"{INBOX}/{UNKNOWN}",
+            file=names[-1],
+        )
+        finding = Finding("unknown_message", Level.WARNING, text)
+        yield Question("unknown-messages", finding, _hash_values(names), changes_documents=False)
+
+
+def _hash_values(values: Iterable[object]) -> str:
+    return sha256("".join(sorted(map(str, values))).encode(errors="replace")).hexdigest()[:32]
