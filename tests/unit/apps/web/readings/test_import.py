@@ -11,7 +11,13 @@ from datetime import date, datetime, timedelta
 from html import unescape
 
 from tests.support.community_folder import ADA, KEY, SUN, day_file, take, unlock
-from tests.support.operator_messages import list_starts, sdat_e66
+from tests.support.operator_messages import (
+    STEP,
+    list_starts,
+    mscons_message,
+    mscons_quantity,
+    sdat_e66,
+)
 from tests.unit.apps.cli.office.test_import import ambiguous_file
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
@@ -78,6 +84,14 @@ def test_a_day_is_uploaded_in_two_messages(own, office, tmp_path):
         path.write_bytes(sdat_e66(ADA, dict.fromkeys(piece, 250), starts[-1]))
         press(office, send_files(office, PATH, path), IMPORT)
     assert consumption_wh(own) == 96 * 250
+
+
+def test_an_uploaded_total_that_differs_becomes_a_task(own, office, tmp_path):
+    starts, path = list_starts(DAY - timedelta(1)), tmp_path / "total.txt"
+    quantity = mscons_quantity("1.9.0", 900_000, starts[0], starts[-1] + STEP)
+    path.write_bytes(mscons_message(13019, ADA, starts[-1], quantity))
+    press(office, send_files(office, PATH, path), IMPORT)
+    assert "totals:m1:2026-12" in office.get("/office").text
 
 
 def test_days_that_are_not_over_are_not_estimated(own, office):
