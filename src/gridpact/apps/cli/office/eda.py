@@ -48,8 +48,15 @@ def register(
 
     Example: `gridpact community eda register sonnfeld POINT --from 2027-02-01`
     """
-    request = "register", point, first, None
-    _send(command, folder, passphrase_file, request, yes, as_json, community_id)
+    _send(
+        command,
+        folder,
+        passphrase_file,
+        ("register", point, first, None),
+        yes,
+        as_json,
+        community_id,
+    )
 
 
 @eda.command()
@@ -119,8 +126,15 @@ def request_list(
 
     Example: `gridpact community eda request-list sonnfeld`
     """
-    request = "request-list", point, None, None
-    _send(command, folder, passphrase_file, request, yes, as_json, community_id)
+    _send(
+        command,
+        folder,
+        passphrase_file,
+        ("request-list", point, None, None),
+        yes,
+        as_json,
+        community_id,
+    )
 
 
 @eda.command(name="list")
