@@ -22,7 +22,7 @@ def find_parts(layout: Layout, checked: range) -> dict[Row, Parts]:
     for index, row in enumerate(layout.body, len(layout.preamble)):
         if layout.has_date(row) and layout.has_amount(row):
             group = groups[index] = [row]
-        elif layout.fits(row) and not row.cell(layout.column("balance")):
+        elif len(row.cells) <= layout.width and not row.cell(layout.column("balance")):
             group.append(row)
     splits = {}
     for index, (booking, *rows) in groups.items():

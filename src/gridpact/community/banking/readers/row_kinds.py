@@ -126,12 +126,14 @@ def _is_note(row: Row, layout: Layout, is_checked: bool, has_balances: bool) -> 
     Args:
         is_checked: whether it lies between two balances, which would expose a lost amount.
     """
-    if not (layout.fits(row) and all(is_blank(row.cell(c)) for c in layout.amount_columns)):
+    # Some banks drop the empty fields at the end, but a short last row may be a broken download.
+    is_short = has_balances and len(row.cells) < layout.width and row is not layout.body[-1]
+    is_empty = all(is_blank(row.cell(column)) for column in layout.amount_columns)
+    if not (is_empty and (is_short or layout.fits(row))):
         return False
-    if layout.has_date(row):
-        has_number = any(parse_amount(row.cell(column)) for column in layout.other_columns)
-        return is_checked or (has_balances and not has_number)
-    return is_checked or not (row.cell(layout.column("date")) or any(map(parse_date, row.cells)))
+    has_number = any(parse_amount(row.cell(column)) for column in layout.other_columns)
+    is_undated = not (row.cell(layout.column("date")) or any(map(parse_date, row.cells)))
+    return is_checked or is_undated or (has_balances and not has_number)
 
 
 def _sum_columns(layout: Layout, rows: list[Row]) -> list[int]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from itertools import accumulate
+from itertools import accumulate, pairwise
 
 from gridpact.community.banking.readers.amounts import parse_amount
 from gridpact.community.banking.readers.cells import Row
@@ -69,6 +69,14 @@ def _check_running(
         before = Counter((balance or 0) - cents for _, cents, balance in steps)
         if (starts := before - Counter(balance or 0 for balance in balances)).total() <= 1:
             return set(starts)
+    for order, _ in orders if len(set(balances) - {None}) > 1 else ():
+        # Some banks give all rows of one booking run the balance after the last of them.
+        ends = [
+            (row, cents, None if balance == after[2] else balance)
+            for (row, cents, balance), after in pairwise(order)
+        ]
+        if not _find_breaks(ends := [*ends, order[-1]]):
+            return {_find_opening(ends)}
     message = Message(
         "The balance of this row does not follow from the previous balance and the amount. "
         "Download the complete statement again, without filters."

@@ -190,6 +190,20 @@ def test_a_dated_row_without_an_amount_must_not_hide_money():
         read(f"{rows}|{DAY};c;9,00;;")
 
 
+def test_balance_rows_and_short_notes_need_no_known_words():
+    rows = f"Datum;Text;Betrag;Saldo|Zq;;;0,00|{DAY};a;1,00;1,00|{DAY};b;2,00;3,00|{DAY};note"
+    assert cents(f"{rows}|Zq;;;3,00") == [100, 200]
+    with pytest.raises(InputError, match=":5:"):
+        read(rows)
+
+
+def test_rows_may_share_the_balance_after_the_last_of_them():
+    rows = f"Datum;Betrag;Saldo|{DAY};1,00;11,00|{NEXT};2,00;17,00|{NEXT};4,00;17,00"
+    assert [item.opening_cents for item in read(rows).balances] == [1000]
+    with pytest.raises(InputError, match="does not follow"):
+        read(f"{rows}|{NEXT};4,00;17,00")
+
+
 def test_a_row_in_the_balance_waits_for_its_booking_date():
     statement = read(f"Zq;Buchungstag;Betrag;Saldo|{DAY};{DAY};5,00;15,00|{NEXT};;-2,00;13,00")
     assert [row.cents for row in statement.rows] == [500]
