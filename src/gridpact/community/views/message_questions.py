@@ -39,13 +39,15 @@ def ask_about_totals(office: Office, people: Sequence[Person]) -> Iterator[Quest
         groups[period, item.total.member or ""].append(item)
     for (period, member), items in sorted(groups.items()):
         total, readings_wh = max(items, key=lambda item: abs(item.total.wh - item.readings_wh))
+        # A whole id of 33 characters is too wide for the to-do list.
+        point = f"…{total.subject[-11:]}" if total.subject[11:] else total.subject
         text = join_messages(
             " ",
             Message(
                 "{name}: {count} total of the grid operator contradicts the readings.",
                 "{name}: {count} totals of the grid operator contradict the readings. This one "
                 "differs most.",
-                name=f"{names[member]}, {total.subject}" if member else office.settings.name,
+                name=f"{names[member]}, {point}" if member else office.settings.name,
                 count=len(items),
             ),
             Message(
