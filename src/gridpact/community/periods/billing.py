@@ -288,6 +288,11 @@ class Writer:
                 "Compared with {price}, which the grid pays for energy fed in.",
                 price=format_price(prices.feed_in),
             )
+        if not prices.network_fee:
+            return self.translator.gettext(
+                "Compared with {price} from a supplier, with all charges.",
+                price=format_price(prices.retail),
+            )
         return self.translator.gettext(
             "Compared with {price} from your own supplier, "
             "of which {network_fee} for the grid are due here too.",

@@ -64,8 +64,11 @@ def _sum_rows(
     # A reversal and the line that it reverses must cancel out before either gets a row.
     daily_wh: dict[tuple[date, int, str], int] = defaultdict(int)
     examples = {}
+    # A window that repeats the common price, as one for grid prices does, needs no row of its own.
+    common = {line.price_sum_micro_per_kwh for line in lines if not get_window_name(line)}
     for line in lines:
-        key = get_day(line), line.price_sum_micro_per_kwh // 2, get_window_name(line)
+        window = "" if line.price_sum_micro_per_kwh in common else get_window_name(line)
+        key = get_day(line), line.price_sum_micro_per_kwh // 2, window
         daily_wh[key] += get_energy_wh(line)
         examples[key] = line
     groups: dict[tuple[date, date, int, str, str], dict[date, int]] = defaultdict(dict)

@@ -209,17 +209,30 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         """Return a day's prices without the community; `retail` and `network_fee` include VAT.
 
         Raises:
-            InputError: the tax profile has no rate for a trading community on that day.
+            InputError: a market's price or a grid price needs a tax rate that the profile lacks.
         """
         prices = self.prices.get_comparison(day)
         if self.has_own_prices(day):
-            return prices
+            # Without sharing, members would have the grid prices that the community bills.
+            retail, feed_in = (self._get_flat_grid_price(key, day) for key in GRID_KEYS)
+            if retail:
+                retail = floor_divide(retail * (1000 + self.get_vat_permille(day)), 1000)
+            return Comparison(
+                retail or prices.retail, feed_in or prices.feed_in, prices.network_fee
+            )
         # A market's terms bound its net prices, so they lack the VAT that the community adds.
         permille = 1000 + self.get_vat_permille(day)
         return prices._replace(
             retail=floor_divide(prices.retail * permille, 1000),
             network_fee=floor_divide(prices.network_fee * permille, 1000),
         )
+
+    def _get_flat_grid_price(self, key: str, day: date) -> int:
+        """Return a day's grid price; 0 if time windows vary it, as a comparison has one price."""
+        windows = (w for w in self.time_of_day.values() if min(w.shared) <= day <= w.last_day)
+        if any(get_grid_price(getattr(window, key), day) for window in windows):
+            return 0
+        return get_grid_price(getattr(self.prices, key), day)
 
     @property
     def tax(self) -> TaxProfile:

@@ -73,7 +73,9 @@ class Prices(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
 
     def get_comparison(self, day: date) -> Comparison:
         """Return the comparison prices of a day."""
-        prices = (self.retail, self.feed_in, self.network_fee)
+        # Energy that is shared behind the community's own connection uses no public grid.
+        network_fee = 0 if get_grid_price(self.grid_import, day) else self.network_fee
+        prices = (self.retail, self.feed_in, network_fee)
         return Comparison(*(get_price(price, day) for price in prices))
 
 

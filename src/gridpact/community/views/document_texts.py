@@ -76,6 +76,7 @@ _NOTES = (
         price=_VALUE,
         network_fee=_VALUE,
     ),
+    Message("Compared with {price} from a supplier, with all charges.", price=_VALUE),
     Message("Metering point of the plant: {points}", points=_TEXT),
     Message(
         "On {estimated} of {total} days readings are missing or estimated.",

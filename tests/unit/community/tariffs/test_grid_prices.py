@@ -28,6 +28,7 @@ from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.settings import example
 from gridpact.community.views.correction_plan import plan_correction
 from gridpact.community.views.corrections import list_waiting_rows
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.community.views.timeline_questions import (
     list_open_differences,
     list_timeline_questions,
@@ -71,7 +72,7 @@ def write_table(*rows):
 
 
 def test_a_tenant_pays_for_local_and_grid_energy_and_the_documents_verify(office, tmp_path):
-    office = edit_settings(office, shared=15, delivered=15, network_fee=0)
+    office = edit_settings(office, shared=15, delivered=15, retail=40, feed_in=3, network_fee=5)
     office = add_prices(office, "grid_import = 32\ngrid_export = 8")
     join(office, write_table().replace("02.11.", "01.11."))
     cells = {11: "10;6", 12: "0;5"}
@@ -80,7 +81,7 @@ def test_a_tenant_pays_for_local_and_grid_energy_and_the_documents_verify(office
     take(office, path)
     invoice, credit_note = close_period(office, "2026-11")
     assert (invoice.total_cents, credit_note.total_cents) == (218, 130)
-    # The comparison covers only the 6 shared kWh, at 32 and 8 cents.
+    # The comparison covers only the 6 shared kWh, at the grid prices and with no network fee.
     assert (invoice.elsewhere_cents, invoice.compared_cents) == (192, 90)
     assert (credit_note.elsewhere_cents, credit_note.compared_cents) == (48, 90)
     for document, part in ((invoice, "1.28"), (credit_note, "0.40")):
@@ -106,6 +107,27 @@ def test_a_high_tariff_and_a_price_each_begin_on_their_first_day(office, tmp_pat
     expected = ExpectedPrices(office.view, office.settings, "", shows_everything=False)
     times = (datetime(2026, 11, 3, hour, tzinfo=office.settings.zone) for hour in (5, 6))
     assert [expected.predict(time, None).retail for time in times] == [280_000, 360_000]
+
+
+def test_a_window_for_grid_prices_does_not_divide_shared_energy(office, tmp_path):
+    high = time_table("high", "12:00-20:00", "2026-01-01 = 12", 10, "grid_import = 36")
+    office = edit_settings(office, high, shared=12, delivered=10)
+    invoice, credit_note = invoice_two_days(add_prices(office, "grid_import = 28"), tmp_path)
+    assert [line.type for line in invoice.lines] == ["energy", "grid-energy", "grid-energy"]
+    assert [line.energy_wh for line in credit_note.lines] == [16_000]
+
+
+@pytest.mark.parametrize(("own_price", "retail"), [(0, 336_000), (36, 320_000)])
+def test_a_flat_grid_price_with_vat_is_the_comparison(office, own_price, retail):
+    window = time_table(more=f'grid_import = {own_price}\nweekdays = ["mon"]')
+    office = edit_settings(office, window, vat='"standard"', retail=32, network_fee=5)
+    settings = add_prices(office, "grid_import = {2026-11-02 = 28}").settings
+    days = (FIRST, SECOND, date(2026, 11, 3))
+    assert [(c.retail, c.network_fee) for c in map(settings.get_comparison, days)] == [
+        (320_000, 50_000),
+        (retail, 0),
+        (retail, 0),
+    ]
 
 
 def test_a_draft_that_lacks_grid_energy_is_not_issued(office, tmp_path, monkeypatch):
@@ -158,6 +180,12 @@ def test_ended_days_follow_a_corrected_price_and_a_handover(office, tmp_path):
         "Sun GmbH": -8 * 3,
     }
     assert list_questions(office) == []
+    saving = MoneyView(office).sum_saving("m2", date.min, date.max)
+    assert close_period(office, "2026-12")
+    assert (
+        MoneyView(Office.open(office.folder)).sum_saving("m2", date.min, date.max).cents
+        == saving.cents
+    )
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.tariffs.prices import get_grid_price
 from gridpact.community.views.summary.types import Saving
 from gridpact.core.units import NANO_PER_CENT, PERMILLE
 
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.database.supplier_prices import SupplierPrices
     from gridpact.community.invoicing.types import Document, Line
-    from gridpact.community.tariffs.prices import Comparison
+    from gridpact.community.tariffs.prices import Comparison, Prices
 
 _DUE_ANYWAY = ("grid-energy", "network-fee")
 """The rows that a member would have without the community too."""
@@ -48,12 +49,14 @@ class Comparer(NamedTuple):
     own: SupplierPrices
     get_sales_rate: Callable[[date], int]
     """Returns the VAT on the member's sales of a day, in permille."""
+    prices: Prices
 
     def compare(self, document: Document, *, is_sale: bool) -> tuple[Saving, list[Supply]]:
         """Return a document's saving, and the supplies on which it rests."""
+        lines = tuple(line for line in document.lines if self._counts(document, line))
         supplies = [
             supply
-            for line in document.lines
+            for line in lines
             if line.is_energy or (line.adjustment and line.is_supply)
             for supply in self._split(document, line, is_sale=is_sale)
         ]
@@ -64,7 +67,6 @@ class Comparer(NamedTuple):
         if is_stated and document.elsewhere_cents not in (None, elsewhere_cents):
             supplies = _fit_prices(supplies, (document.elsewhere_cents or 0) - elsewhere_cents)
             elsewhere_cents = document.elsewhere_cents or 0
-        lines = tuple(line for line in document.lines if line.type not in _DUE_ANYWAY)
         counted = document if len(lines) == len(document.lines) else replace(document, lines=lines)
         sign, energy_cents = -1 if is_sale else 1, document.energy_cents
         used = [supply.prices for supply in supplies if supply.energy_wh]
@@ -77,6 +79,15 @@ class Comparer(NamedTuple):
             frozenset(prices.network_fee for prices in used if not is_sale),
         )
         return saving, supplies
+
+    def _counts(self, document: Document, line: Line) -> bool:
+        """Return whether a line belongs to the saving."""
+        if line.adjustment and line.is_supply:
+            # Such a lump sum does not tell shared energy from the grid's, which is due anyway.
+            is_invoice = document.kind == "invoice"
+            price = self.prices.grid_import if is_invoice else self.prices.grid_export
+            return not get_grid_price(price, line.last_day or document.last_day)
+        return line.type not in _DUE_ANYWAY
 
     def _split(self, document: Document, line: Line, *, is_sale: bool) -> Iterator[Supply]:
         """Divide a line where the comparison prices change, by the energy of the days."""

@@ -152,7 +152,10 @@ class MoneyView:
         if known := self._compared.get((member, document.number)):
             return known
         comparer = Comparer(
-            self._list_prices, self.supplier_prices[member], partial(self._get_sales_rate, member)
+            self._list_prices,
+            self.supplier_prices[member],
+            partial(self._get_sales_rate, member),
+            self._office.settings.prices,
         )
         saving, supplies = comparer.compare(document, is_sale=is_sale)
         if is_sale and any(line.type == "vat-correction" for line in document.lines):

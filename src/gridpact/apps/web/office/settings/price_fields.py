@@ -71,7 +71,8 @@ def build_price_groups(profile: TaxProfile, *, has_grid: bool = True) -> list[Gr
     )
     note = Message(
         "Only for a community that buys from the grid for its members, such as a Swiss ZEV. "
-        "Its network fee below is then 0."
+        "Savings are then compared with these prices, or with those below if time windows change "
+        "them. The network fee is ignored."
     )
     fields = _build_grid_fields(profile, "prices", Message("Without VAT. With 0, none is billed."))
     grid = [Group(Message("Energy from and to the grid"), fields, note)] if has_grid else []
