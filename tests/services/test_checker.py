@@ -291,7 +291,7 @@ def test_the_items_of_a_market_are_proved_and_cannot_be_changed(
         (document,) = trading.list_documents(folder, member)
         code = document.check_code
         reason, text = check_file(page, trading.find_pdf(folder, document).read_bytes(), code)
-        assert (reason, "any market's charges" in text) == ("", True)
+        assert (reason, "any grid or market charges" in text) == ("", True)
         changed = trading.raise_line(folder, document, document.lines[-1])
         assert check_file(page, changed, code)[0] == "other-charges"
 

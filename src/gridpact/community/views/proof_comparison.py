@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 
 INVOICES, CANCELLATIONS = {"380", "381"}, {"381", "261"}
 """EN 16931 document type codes; the cancellation of an invoice is in both sets."""
-CHARGES = "market charges"
-"""The part of a total that a market billed for anything but energy between members."""
+CHARGES = "grid or market charges"
+"""The part of a total that the ledger has for anything but energy between members."""
 
 
 class Comparison(NamedTuple):

@@ -27,7 +27,7 @@ TEXTS = {
     "proved": Message("The energy on this document matches the records"),
     "proved_text": Message("It has the same amount in the records that the check code belongs to."),
     "proved_charges": Message(
-        "The energy and any market's charges on this document match the records"
+        "The energy and any grid or market charges on this document match the records"
     ),
     "proved_none": Message("The records have no energy for this document either"),
     "partly": Message("Not everything is proved"),

@@ -38,6 +38,8 @@ class PriceCurve:
     is_sale: bool = False
     has_plant: bool = False
     """Whether the member has fed in recently."""
+    is_forecast: bool = True
+    """False if the prices are only the grid's, whose cheapest hours may be those without sun."""
 
     @property
     def prices(self) -> list[int]:
@@ -49,6 +51,8 @@ class PriceCurve:
     @property
     def windows(self) -> list[range]:
         """The indices of each run of best hours; empty if prices hardly differ."""
+        if not self.is_forecast:
+            return []
         return list_cheapest_windows([-price if self.is_sale else price for price in self.prices])
 
     @property
@@ -143,7 +147,7 @@ class PriceCurve:
 
     def _find_worst_run(self) -> range:
         """Return the longest run of hours whose price is shown as the worst; all if it is flat."""
-        if not self.windows:
+        if self.is_forecast and not self.windows:
             return range(len(self.hours))
         worst = self._format_price(min(self.prices) if self.is_sale else max(self.prices))
         groups = groupby(enumerate(self.prices), lambda pair: self._format_price(pair[1]))

@@ -46,7 +46,10 @@ def show_schedule(request: WebRequest) -> Response[str]:
     hours = forecast_prices(folder, context.now, member)
     best_time = find_best_time(context)
     has_plant = best_time is not None and best_time.curve.has_plant
-    curves = [PriceCurve(axis, hours, side == Side.OFFER, has_plant) for side in list_sides(person)]
+    curves = [
+        PriceCurve(axis, hours, side == Side.OFFER, has_plant, is_forecast=best_time is not None)
+        for side in list_sides(person)
+    ]
     outlook = build_outlook(folder, member, context.now, context.site.currency)
     return render(
         request,

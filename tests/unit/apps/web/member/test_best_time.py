@@ -29,6 +29,13 @@ def build_curve(cents, now="2026-06-26T14:20", currency="EUR", *, is_sale=False)
     return PriceCurve(axis, hours, is_sale)
 
 
+def test_the_grids_prices_alone_recommend_no_time():
+    curve = build_curve(SUNNY_DAY)
+    assert curve.advice
+    curve = replace(curve, is_forecast=False)
+    assert (curve.windows, curve.advice) == ([], None)
+
+
 def list_labels(curve):
     marks = curve.draw().marks
     return [mark.text.replace("\xa0", " ") for mark in marks if mark.kind == "label"]

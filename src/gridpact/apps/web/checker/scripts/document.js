@@ -163,7 +163,7 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entri
       `but the ledger has ${money(shown.energy)}`,
     { here: parts.energy, there: shown.energy, currency });
   must(!("charges" in open) || old, "other-charges",
-    `the sum of market charges on ${number} is ${money(parts.charges)}, ` +
+    `the sum of grid or market charges on ${number} is ${money(parts.charges)}, ` +
       `but the ledger has ${money(shown.charges)}`,
     { here: parts.charges, there: shown.charges, currency });
   // Amounts alone prove nothing about a gift.
