@@ -22,6 +22,11 @@ if TYPE_CHECKING:
     from gridpact.community.views.books.result import YearResult
     from gridpact.community.views.books.statements import AccountStatement
 
+_NEUTRAL = Message(
+    "Neutral entries are neither income nor costs. They include the counterpart of members' "
+    "opening balances and of shares that were paid earlier, which stays there."
+)
+
 
 def tabulate_invoices(invoices: Sequence[InvoiceRow], *, is_brief: bool = False) -> Table:
     """Return the list of documents; the brief form fits a terminal."""
@@ -89,6 +94,7 @@ def describe_year(cash: CashReport, result: YearResult, currency: str) -> list[T
         *_list_vat_notes(result),
         _tabulate_balances(result, cash),
         Message("Debit balances are positive."),
+        *([_NEUTRAL] if any(row.account is Account.NEUTRAL for row in result.balances) else []),
     ]
 
 

@@ -103,6 +103,10 @@ def test_only_edits_that_affect_money_have_a_preview(own, office):
     submit(office, preview, "Save changes")
     party = read_people(own)[0].member.party
     assert (party.town, party.iban) == ("Wels", IBAN)
+    preview = submit(office, office.get("/office/members/m1/edit"), "Continue", {"group": "Firms"})
+    assert not read_people(own)[0].member.group_steps
+    submit(office, preview, "Save changes")
+    assert read_people(own)[0].member.get_group(date(2027, 1, 1)) == "Firms"
 
 
 def test_a_new_status_or_price_starts_after_the_invoiced_days(own, office):

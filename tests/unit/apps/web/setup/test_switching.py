@@ -6,6 +6,7 @@ import pytest
 from tests.support.community_folder import ADA, new_office
 from tests.support.web_forms import read_errors, submit
 from tests.support.wizard_client import SECRETS, answer, serve
+from tests.unit.apps.web.office_client import clicking
 
 from gridpact.apps.web.office.launch.switching import list_switch_steps
 from gridpact.apps.web.setup.wizard import Wizard
@@ -50,3 +51,12 @@ def test_an_old_mandate_needs_its_last_use(tmp_path, last_used, is_done):
     steps = list_switch_steps(CommunitySource(office.folder).read(), date(2026, 7, 3))
     done = {step.key for step in steps if step.is_done}
     assert done == {"day", "members"} | ({"mandates"} if is_done else set())
+    assert steps[2].detail.parameters.get("names") == (None if is_done else "Ada")
+
+
+def test_a_new_fee_begins_on_the_first_billed_day(tmp_path):
+    office = new_office(tmp_path)
+    path = office.folder / SETTINGS
+    path.write_text(f"first_billed_day = 2026-07-01\n{path.read_text('utf-8')}", "utf-8")
+    with clicking(office.folder) as client:
+        assert 'value="2026-07-01"' in client.get("/office/settings/prices/fees").text

@@ -59,6 +59,8 @@ class Step(NamedTuple):
     button: Message | None
     path: str
     """The page on which the step is done; empty if the button starts the test of the address."""
+    is_tracked: bool = True
+    """False if doing the step stores nothing, so that it is never shown as open."""
 
 
 @get("/launch", sync_to_thread=True)

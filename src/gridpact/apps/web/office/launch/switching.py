@@ -20,6 +20,7 @@ from gridpact.core.text.translation import DayRange, Message
 from gridpact.energy.tables.calendar import days_between
 
 _TABLE = "/office/members/table"
+_NAMES_MAX = 10
 
 
 @get("/launch/switch", sync_to_thread=True)
@@ -66,27 +67,29 @@ def _check_members(snapshot: Snapshot) -> Step:
 
 def _check_mandates(snapshot: Snapshot, day: date) -> Step:
     uses = [
-        (member.mandate.signed, member.mandate_last_used)
+        (member.name, member.mandate.signed, member.mandate_last_used)
         for member in (person.member for person in snapshot.members)
         if member.mandate
     ]
-    expired = sum(day > max(signed, used or signed) + MANDATE_LIFETIME for signed, used in uses)
+    expired = [
+        name for name, signed, used in uses if day > max(signed, used or signed) + MANDATE_LIFETIME
+    ]
     if not snapshot.members:
         detail = Message("They stay valid if the table has their references and dates.")
     elif expired:
         detail = Message(
-            "{count} mandate has no known use in the last 36 months. Enter its last direct debit.",
-            "{count} mandates have no known use in the last 36 months. Export the member table, "
-            "fill in “Last direct debit”, and upload it again.",
-            count=expired,
+            "{count} mandate has no known use in the last 36 months: {names}. Enter its last "
+            "direct debit.",
+            "{count} mandates have no known use in the last 36 months: {names}. Export the member "
+            "table, fill in “Last direct debit”, and upload it again.",
+            count=len(expired),
+            names=", ".join(expired[:_NAMES_MAX] + (["…"] if expired[_NAMES_MAX:] else [])),
         )
     else:
         detail = Message(
-            "Members with a mandate: {mandates} of {total}. Mandates without a date of last use, "
-            "whose next debit counts as the first: {unused}.",
+            "Members with a mandate: {mandates} of {total}.",
             mandates=len(uses),
             total=len(snapshot.members),
-            unused=sum(used is None for _, used in uses),
         )
     is_done = bool(snapshot.members) and not expired
     return Step("mandates", Message("Mandates"), is_done, detail, Message("Upload table"), _TABLE)
@@ -133,6 +136,7 @@ def _check_trial(snapshot: Snapshot, last_day: date) -> list[Step]:
         Step(
             *("trial", Message("Trial month"), has_invoices(snapshot), trial),
             *(Message("Compare totals"), f"/office/closing/{period}/compare"),
+            is_tracked=False,
         ),
     ]
 

@@ -66,7 +66,7 @@ class Preview:
         has_effects = (
             self.joined or self.update.tasks or self.update.remarks or self.update.obstacles
         )
-        return bool(has_effects or keys & {*_BANK_KEYS, "name", "id", "direction", "own"})
+        return bool(has_effects or keys & {*_BANK_KEYS, "name", "id", "direction", "own", "group"})
 
 
 def build_preview(office: Office, update: Update) -> Preview:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from datetime import date
 from typing import Any, cast, get_args
 
 from litestar import Response, get, post
@@ -15,9 +17,12 @@ from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.shares import SetShares
 from gridpact.community.database.shares import ShareKind
+from gridpact.community.member_types import Holding
+from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.other_items import read_shares
 from gridpact.community.views.books.shares import AMOUNTS, list_holders
 from gridpact.core.errors import InputError
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 
 @get("/reports/shares", sync_to_thread=True)
@@ -48,13 +53,21 @@ def save_shares(request: WebRequest) -> Response[Any]:
     return _render(request, form, plan)
 
 
+def _find_days(holdings: Sequence[Holding]) -> tuple[date | None, date | None]:
+    """Return a member's first and last day; None where the member table has none."""
+    first, last = min(row.first_day for row in holdings), max(row.last_day for row in holdings)
+    return None if first == FIRST_DATE else first, None if last == LAST_DATE else last
+
+
 def _render(request: WebRequest, form: Form, plan: object = None) -> Response[str]:
     finances, year = get_finances(request), read_year(request)
     holders = list_holders(finances.office, finances.records, year)
     listing = build_listing(
         request, holders, lambda row: (row.name, row.number), {}, kept={"year": str(year)}
     )
+    members = (person for person in read_people(finances.office.folder) if person.member.holdings)
+    days = {person.id: _find_days(person.member.holdings) for person in members}
     status = 200 if form.is_valid else 422
     return render_report(
-        request, "shares", status, listing=listing, amounts=AMOUNTS, form=form, plan=plan
+        request, "shares", status, listing=listing, amounts=AMOUNTS, days=days, form=form, plan=plan
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from datetime import date
 from secrets import token_hex
@@ -32,6 +32,7 @@ from gridpact.apps.web.office.settings.fields import (
     list_steps,
     read_changes,
     read_since,
+    show_values,
 )
 from gridpact.apps.web.office.settings.steps import format_value, list_step_rows
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
@@ -39,7 +40,8 @@ from gridpact.community.actions.settings_file import Changes
 from gridpact.community.invoicing.tax_profile import TaxProfile
 from gridpact.community.office import Office
 from gridpact.community.settings import SHARING
-from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX
+from gridpact.community.tariffs.prices import GRID_KEYS
+from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import FIRST_DATE
 
@@ -96,7 +98,8 @@ def list_tables(office: Office) -> dict[str, EntryTable]:
 def list_entry_rows(table: str, office: Office, translator: Translator) -> list[EntryRow]:
     """Return a row for each fee, tariff or price by time of day in one settings table."""
     settings, rows = office.settings, []
-    field = _find_price(TABLES[table].build_fields(settings.general_profile, translator))
+    fields = TABLES[table].build_fields(settings.general_profile, translator)
+    field = _find_price(fields)
     for name, entry in getattr(settings, table).items():
         title, detail = name, ""
         if table == FEES:
@@ -109,12 +112,26 @@ def list_entry_rows(table: str, office: Office, translator: Translator) -> list[
             )
             title, detail = entry.text, " · ".join(map(translator.render, filter(None, terms)))
         elif table == TIME_PRICES:
-            title, detail = entry.label, entry.hours if entry.text else ""
+            parts = (entry.text and entry.hours, *_describe_window(fields, entry, translator))
+            title, detail = entry.label, " · ".join(filter(None, parts))
         steps = list_steps(field.get_value(settings, name))
         day = max(steps, default=FIRST_DATE)
         price = format_value(field, steps[day], translator) if steps else ""
         rows.append(EntryRow(name, title, detail, price, None if day == FIRST_DATE else day))
     return rows
+
+
+def _describe_window(
+    fields: list[Field], price: TimePrice, translator: Translator
+) -> Iterator[str]:
+    """Yield a time window's weekdays and months unless it has all, and its latest grid prices."""
+    for field in fields:
+        value, control = getattr(price, field.name), field.control
+        if isinstance(control, Choices) and set(value) != set(control.options):
+            yield ", ".join(translator.render(control.options[item]) for item in value)
+        elif field.name in GRID_KEYS and (cents := [*list_steps(value).values()][-1]):
+            text = format_value(field, cents, translator)
+            yield f"{translator.render(field.label)}: {translator.render(text)}"
 
 
 class _Entry(NamedTuple):
@@ -137,6 +154,12 @@ def show_entry(
     form, settings = _fill_form(context, entry), context.community.read().office.settings
     if table == TARIFFS and not name:  # The to-do list names the tariff that lacks a price.
         form.values["tariff"] = request.query_params.get("tariff", "")
+    if table == TIME_PRICES and not name:  # A window for grid prices keeps the common prices.
+        common = price_fields.build_price_groups(settings.general_profile)[0].fields
+        form.values |= show_values(common, settings, context.translator)
+    first_day = settings.first_billed_day
+    if table == FEES and not name and first_day and entry.timeline.unbilled <= first_day:
+        form.values[SINCE] = str(first_day)
     if table == FEES and name and settings.fees[name].per == "once":
         form.values[SINCE] = str(min(settings.fees[name].amount))
     return _render(request, entry, form)
