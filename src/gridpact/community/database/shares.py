@@ -16,6 +16,7 @@ from gridpact.community.database.accounts import (
     insert_entries,
     insert_reference,
 )
+from gridpact.community.database.carried_amounts import select_carried_amounts
 from gridpact.community.database.journal import Account, post
 from gridpact.community.invoicing.references import make_reference
 
@@ -86,7 +87,6 @@ def post_share(db: Connection, member: str, kind: ShareKind, change_cents: int, 
 
 def select_shares(db: Connection, until: date = date.max) -> dict[str, Shares]:
     """Return the shares at the end of a day by member id, also those that are zero again."""
-    values = {"until": str(until)}
     sums: dict[str, Counter[ShareKind]] = defaultdict(Counter)
     days: dict[str, dict[ShareKind, date]] = defaultdict(dict)
     for member, kind, cents, day in db.execute(
@@ -94,49 +94,21 @@ def select_shares(db: Connection, until: date = date.max) -> dict[str, Shares]:
         " ELSE 'earlier' END, sum(cents), max(day)"
         " FROM account_entries JOIN payment_references USING (reference)"
         " WHERE type LIKE 'share%' AND day <= :until GROUP BY 1, 2 ORDER BY min(id)",
-        values,
+        {"until": str(until)},
     ):
         sums[member][kind], days[member][kind] = cents, date.fromisoformat(day)
     if not sums:
         return {}
-    open_cents: Counter[str] = Counter()
-    moved: dict[str, Counter[str]] = defaultdict(Counter)
-    for reference, cents, target in db.execute(
-        "SELECT entry.reference, sum(cents), iif(type = 'brought_forward', invoices.reference, '')"
-        " FROM account_entries AS entry LEFT JOIN invoices ON number = invoice"
-        " WHERE day <= :until GROUP BY 1, 3"
-        " UNION ALL SELECT debt, -cents, '' FROM set_offs WHERE day <= :until"
-        # A subscription that is lowered takes back what an invoice has taken over.
-        " UNION ALL SELECT credit, cents, debt FROM set_offs WHERE day <= :until",
-        values,
-    ):
-        open_cents[reference] += cents
-        if target not in ("", reference):
-            moved[reference][target] -= cents
-    shares = {}
+    amounts, shares = select_carried_amounts(db, until), {}
     for member, own in sums.items():
-        reference, new_cents = make_share_reference(member), own["new"] + own["earlier"]
-        invoiced_cents = (+moved[reference]).total()
-        unpaid = _trace_unpaid(reference, new_cents, open_cents, moved)
+        new_cents = own["new"] + own["earlier"]
+        # The share is paid last, so that none is repaid with money that was meant for energy.
+        unpaid, invoiced_paid_cents = amounts.trace(make_share_reference(member), new_cents)
         shares[member] = Shares(
             {"new": new_cents, "earlier": -own["earlier"], "repaid": -own["repaid"]},
             days[member],
             dict(unpaid),
-            max(0, invoiced_cents - unpaid.total() + unpaid[reference]),
-            max(0, -open_cents[make_share_reference(member, "repaid")]),
+            invoiced_paid_cents,
+            max(0, -amounts.open_cents[make_share_reference(member, "repaid")]),
         )
     return shares
-
-
-def _trace_unpaid(
-    reference: str, max_cents: int, open_cents: Counter[str], moved: dict[str, Counter[str]]
-) -> Counter[str]:
-    """Follow an amount to the documents that have taken it over, and return what is open of it.
-
-    A part payment of such a document counts for the share last, so that no share is repaid with
-    money that was meant for energy.
-    """
-    unpaid = +Counter({reference: min(max_cents, open_cents[reference])})
-    for target, cents in (+moved.pop(reference, Counter())).items():
-        unpaid += _trace_unpaid(target, min(cents, max_cents - unpaid.total()), open_cents, moved)
-    return unpaid

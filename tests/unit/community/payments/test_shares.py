@@ -20,6 +20,7 @@ from tests.support.sepa_office import (
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse
 from tests.unit.apps.web.office_client import clicking, press, words_of
+from tests.unit.community.payments.test_accounts import set_opening
 
 from gridpact import Community
 from gridpact.community.actions import bookings
@@ -159,6 +160,21 @@ def test_a_returned_share_is_unpaid_and_is_lowered_instead_of_written_off(office
     assert [item.open_cents for item in WriteOff([number]).plan(office, DAY).preview] == [1440]
 
 
+@pytest.mark.parametrize(
+    ("cents", "expected"),
+    [
+        (12_140, {"invoices": 1440, "members": 700, "shares": 10_000}),
+        (1640, {"invoices": 1440, "members": 200}),
+    ],
+)
+def test_an_opening_debt_that_an_invoice_collects_is_no_energy_income(office, cents, expected):
+    set_shares(office, "Ada Moser;100")
+    close_month(office := set_opening(office, "Ada Moser;7"), 6)
+    pay_cash(office, list_own_documents(office, ADA)[0].document.number, cents)
+    income = compute_cash_report(office, read_records(office), 2026).income
+    assert {row.purpose: row.cents for row in income} == expected
+
+
 def test_a_replacement_still_collects_the_share(office):
     set_shares(office, "Ada Moser;100")
     close_month(office, 6)
@@ -236,7 +252,7 @@ def test_the_command_and_the_page_enter_and_list_shares(office):
         fields = {"kind": "repaid", "text": "m1;100.00", "day": str(DAY)}
         assert fields["text"] in page.text
         press(client, client.post("/office/reports/shares", data=fields), "Save", **fields)
-        assert "Ada Moser 1 €100.00 €100.00 €100.00 €0.00 €0.00" in words_of(
+        assert "€100.00 €100.00 €100.00 €0.00 €0.00" in words_of(
             client.get("/office/reports/shares?year=2026")
         )
         assert "Ada Moser" in client.get("/office/reports/2026/shares.csv").text

@@ -7,8 +7,13 @@ from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal, get_args
 
+from gridpact.community.database.carried_amounts import select_carried_amounts
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.journal import Account
+from gridpact.community.database.opening_balances import (
+    make_opening_reference,
+    select_opening_balances,
+)
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.database.shares import make_share_reference, select_shares
 from gridpact.community.invoicing.write_offs import limit_cents
@@ -189,10 +194,11 @@ def _sum_payments(
         sums[purpose, category, side] += cents
         if purpose == "invoices":
             for_invoices[records.owners[reference]] += cents
-    for member, share_cents in _sum_invoiced_shares(office, year).items():
-        cents = limit_cents(share_cents, for_invoices[member])  # The rest was set off.
+    for (member, purpose), carried_cents in _sum_invoiced_debts(office, year).items():
+        cents = limit_cents(carried_cents, for_invoices[member])  # The rest was set off.
+        for_invoices[member] -= cents
         sums["invoices", "", True] -= cents
-        sums["shares", "", True] += cents
+        sums[purpose, "", True] += cents
     income, expenses = [], []
     for key in sorted(sums, key=lambda key: (get_args(Purpose).index(key[0]), key[1])):
         (purpose, category, side), cents = key, sums[key]
@@ -203,13 +209,23 @@ def _sum_payments(
     return income, expenses
 
 
-def _sum_invoiced_shares(office: Office, year: int) -> Counter[str]:
-    """Return the cents of each member's shares that were paid with invoices in a year."""
-    cents: Counter[str] = Counter()
+def _sum_invoiced_debts(office: Office, year: int) -> Counter[tuple[str, Purpose]]:
+    """Return by member the cents of shares and opening debts that a year's invoices collected."""
+    cents: Counter[tuple[str, Purpose]] = Counter()
     with read_database(office.folder) as db:
-        for sign, last_year in ((1, year), (-1, year - 1)):
-            for member, shares in select_shares(db, date(last_year, 12, 31)).items():
-                cents[member] += sign * shares.invoiced_paid_cents
+        balances = select_opening_balances(db)
+        for sign, end in ((1, date(year, 12, 31)), (-1, date(year - 1, 12, 31))):
+            shares = select_shares(db, end)
+            for member, own in shares.items():
+                cents[member, "shares"] += sign * own.invoiced_paid_cents
+            if not balances:
+                continue
+            amounts = select_carried_amounts(db, end)
+            for own in shares.values():  # An invoice's open amount is its unpaid share first.
+                amounts.open_cents.subtract(own.unpaid)
+            for member, balance in balances.items():
+                _, paid_cents = amounts.trace(make_opening_reference(member), balance.cents)
+                cents[member, "members"] += sign * paid_cents
     return cents
 
 
