@@ -69,11 +69,12 @@ class MarkNotExecuted(Action[SentPayment, list[tuple[str, str]]]):
         with write_database(office.folder) as db:
             insert_unexecuted(db, batch.id, item.reference)
         books = Reconciliation(office)
-        find_batches = books.matcher.scanner.find_batches
+        scanner = books.matcher.scanner
+        find_batches, list_ids = scanner.find_batches, scanner.groups.list_ids
         books.match(
             entry.id
             for entry in books.entries.values()
-            if any(other.id == batch.id for other in find_batches(entry.row))
+            if any(batch.id in list_ids(other) for other in find_batches(entry.row))
         )
         books.commit(session.key)
         summary = Message(

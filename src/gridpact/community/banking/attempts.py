@@ -6,6 +6,8 @@ from collections import defaultdict
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from gridpact.community.banking.batch_groups import BatchGroups
+
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
     from datetime import date
@@ -34,7 +36,7 @@ class Attempt:
 
 def drop_withdrawn(batches: Sequence[Batch], payments: Iterable[Payment]) -> list[Batch]:
     """Leave out the withdrawn batches, unless a booking shows that the bank executed them."""
-    bookings = _index_bookings(payments)
+    bookings = _index_bookings(payments, batches)
     return [
         batch
         for batch in batches
@@ -54,20 +56,25 @@ def trace_attempts(
 
     One that is marked as not executed is no attempt, unless the statements show the opposite.
     """
-    sent = defaultdict(list)
+    sent, batches = defaultdict(list), list(batches)
     for batch in batches:
         for item in batch.items:
             sent[item.reference].append((item, batch))
-    bookings = _index_bookings(payments)
+    bookings = _index_bookings(payments, batches)
     return {reference: _pair(items, bookings[reference]) for reference, items in sent.items()}
 
 
-def _index_bookings(payments: Iterable[Payment]) -> defaultdict[str, list[tuple[BankRow, int]]]:
-    bookings = defaultdict(list)
+def _index_bookings(
+    payments: Iterable[Payment], batches: Iterable[Batch]
+) -> defaultdict[str, list[tuple[BankRow, int]]]:
+    bookings, groups = defaultdict(list), BatchGroups(batches)
     for payment in payments:
         row = replace(payment.row, batch_id=payment.batch) if payment.batch else payment.row
         for reference, cents in payment.parts:
-            bookings[reference].append((row, cents))
+            # The id of a file's first batch also stands for the whole file.
+            batch_id = groups.locate(row.batch_id, reference)
+            own = row if batch_id == row.batch_id else replace(row, batch_id=batch_id)
+            bookings[reference].append((own, cents))
     return bookings
 
 

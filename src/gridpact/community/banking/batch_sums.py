@@ -21,26 +21,26 @@ class BatchSums:
     """Divides sums by the amounts in their batches, whatever is open on the invoices by now."""
 
     def __init__(self, scanner: Scanner) -> None:
-        self._scanner = scanner
+        self._scanner, self._groups = scanner, scanner.groups
         self._totals: set[str] = set()
         self._payments: dict[str, list[Payment]] = defaultdict(list)
 
     def book(self, payment: Payment) -> None:
         """Note a booking, so that no part of a batch is booked twice."""
-        self._totals.add(payment.batch)
+        self._totals.update(self._groups.list_settled(payment))
         for reference, _ in payment.parts:
             self._payments[reference].append(payment)
 
     def reverse(self, payment: Payment) -> None:
         """Undo `book`."""
-        self._totals.discard(payment.batch)
+        self._totals.difference_update(self._groups.list_settled(payment))
         for reference, _ in payment.parts:
             self._payments[reference].remove(payment)
 
     def match(self, row: BankRow) -> Payment | None:
         """Divide a row that is a batch's total, or that names the batch of its late payments."""
         for batch in self._scanner.find_batches(row):
-            if batch.id not in self._totals and not self._is_booked_singly(row, batch):
+            if self._is_open(batch) and not self._is_booked_singly(row, batch):
                 return _pay_total(row, batch)
         named = self._scanner.scan(row).batches
         late = (batch for batch in self._list_late(row) if batch.id in named)
@@ -67,7 +67,7 @@ class BatchSums:
         """Divide a row on the batch that a person has named by its id or by its references."""
         totals, named, wanted = self._list_totals(row), self._list_named(row), set(targets)
         for batch in (*totals, *self._list_late(row)):
-            if wanted == {batch.id}:
+            if wanted <= self._groups.list_ids(batch):
                 return _pay_total(row, batch) if batch in totals else self._pay_part(row, batch)
         # One reference alone may as well be paid by the member's own transfer.
         is_sum = bool(named) or (len(wanted) > 1 and self._scanner.is_anonymous(row))
@@ -75,7 +75,7 @@ class BatchSums:
             is_meant = wanted == {item.reference for item in batch.items}
             if is_meant and batch in totals and (is_sum or not batch.is_withdrawn):
                 return _pay_total(row, batch)
-        withdrawn = [batch for batch in self._scanner.batches.values() if batch.is_withdrawn]
+        withdrawn = [batch for batch in self._scanner.sums if batch.is_withdrawn]
         for batch in (named or withdrawn) if is_sum else ():
             items = (item for item in batch.items if item.reference in wanted)
             part = replace(batch, items=tuple(i for i in items if not self._is_booked(batch, i)))
@@ -91,7 +91,7 @@ class BatchSums:
         if not self._scanner.scan(row).batches:
             batches = [
                 batch
-                for batch in self._scanner.batches.values()
+                for batch in self._scanner.sums
                 if not batch.is_withdrawn
                 and batch.day <= row.day <= batch.day + BATCH_DELAY_MAX
                 and not any(self._is_booked(batch, item) for item in batch.items)
@@ -100,17 +100,20 @@ class BatchSums:
         for batch in batches:
             items = [item for item in batch.items if item.reference not in batch.unexecuted]
             short_cents = sum(item.cents for item in items) - row.net_cents
-            if batch.id not in self._totals:
+            if self._is_open(batch):
                 missing += [item for item in items if item.cents == short_cents]
         return missing[0] if len(missing) == 1 else None
 
     def _list_named(self, row: BankRow) -> list[Batch]:
-        batches = self._scanner.batches
-        return [batches[name] for name in sorted(self._scanner.scan(row).batches & batches.keys())]
+        named = self._scanner.scan(row).batches
+        return [batch for batch in self._scanner.sums if batch.id in named]
+
+    def _is_open(self, batch: Batch) -> bool:
+        return self._totals.isdisjoint(self._groups.list_ids(batch))
 
     def _list_totals(self, row: BankRow) -> list[Batch]:
         batches = self._scanner.list_batches(row.net_cents)
-        return [batch for batch in batches if batch.id not in self._totals]
+        return [batch for batch in batches if self._is_open(batch)]
 
     def _list_late(self, row: BankRow) -> Iterator[Batch]:
         """Yield batches, reduced to the payments marked as not executed that make up a sum."""
@@ -138,16 +141,19 @@ class BatchSums:
         if not evidence:
             return False
         attempts = trace_attempts(self._scanner.batches.values(), evidence)
+        ids = self._groups.list_ids(batch)
         return all(
-            any(sent.batch_id == batch.id and sent.is_booked for sent in attempts[item.reference])
+            any(sent.batch_id in ids and sent.is_booked for sent in attempts[item.reference])
             for item in batch.items
         )
 
     def _is_booked(self, batch: Batch, item: BatchItem) -> bool:
+        locate, reference = self._groups.locate, item.reference
         return any(
             (item.reference, item.cents) in payment.parts
             and (
-                (payment.batch or payment.row.batch_id) == batch.id
+                locate(payment.batch or payment.row.batch_id, reference)
+                == locate(batch.id, reference)
                 or payment.row.end_to_end_id == item.end_to_end_id != ""
             )
             for payment in self._payments[item.reference]

@@ -142,12 +142,14 @@ class _Search:
     def pair_batches(self) -> None:
         """Find SEPA batches that were read twice, as one total or as single transactions."""
         old_totals: dict[str, int] = {}
+        groups = self.scanner.groups
         for key, row in self.old.items():
             payment = self.payments[key]
             if payment.batch in self.scanner.batches:
-                old_totals[payment.batch] = key
+                old_totals |= dict.fromkeys(groups.list_settled(payment), key)
             elif not payment.parts and (batches := self.scanner.find_batches(row)):
-                old_totals.setdefault(batches[0].id, key)
+                for batch_id in (batches[0].id, *sorted(groups.list_ids(batches[0]))):
+                    old_totals.setdefault(batch_id, key)
         old_parts = self._index_parts(self.old)
         for index, row in list(self.new.items()):
             batches = self.scanner.find_batches(row)
@@ -160,9 +162,11 @@ class _Search:
             elif batches:
                 total = self.payments[key := old_totals[batches[0].id]].row
                 if not self._are_two_totals(batches[0], total, row):
-                    del old_totals[batches[0].id]
-                    self.old.pop(key, None)
-                    self._record(index, key, self._is_same_total(batches[0], total, row))
+                    # A file's total is not covered by the totals of only some of its batches.
+                    keys = [old_totals.pop(name, None) for name in groups.list_ids(batches[0])]
+                    is_same = None not in keys and self._is_same_total(batches[0], total, row)
+                    self.old = {other: old for other, old in self.old.items() if other not in keys}
+                    self._record(index, key, is_same)
         new_parts = self._index_parts(self.new)
         for batch_id, key in old_totals.items():
             batch, total = self.scanner.batches[batch_id], self.payments[key].row
@@ -176,8 +180,9 @@ class _Search:
     def _are_two_totals(self, batch: Batch, old: BankRow, new: BankRow) -> bool:
         """Return whether two rows that both fit a batch are certainly different money."""
         names = self.scan(old).batches, self.scan(new).batches
-        if all(names) and names[0].isdisjoint(names[1]):  # The old one is on the wrong batch.
-            return True
+        if all(names) and names[0].isdisjoint(names[1]):
+            # The old one is on the wrong batch, unless it is the total of the new one's file.
+            return old.net_cents == new.net_cents or self.scanner.is_from_other_file(new, old)
         # A payment that was left out may follow later as a total of its own.
         is_split = batch is not self.scanner.batches[batch.id] and old.net_cents == new.net_cents
         has_other_id = bool(old.bank_id and new.bank_id) and old.bank_id != new.bank_id
@@ -309,7 +314,8 @@ class _Search:
 
         def rank(row: BankRow, item: BatchItem) -> tuple[bool, timedelta] | None:
             named, gap = self.scan(row).batches, abs(row.day - total.day)
-            if batch.id not in named and (named or gap > DATE_SHIFT_MAX):
+            ids = batch.id, self.scanner.groups.locate(batch.id, item.reference)
+            if named.isdisjoint(ids) and (named or gap > DATE_SHIFT_MAX):
                 return None
             is_identified = row.end_to_end_id in self.scanner.end_to_end_ids
             # A restored office may not know the file of a repetition.

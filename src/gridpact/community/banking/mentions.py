@@ -8,6 +8,8 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.banking.batch_groups import BatchGroups
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
@@ -82,6 +84,9 @@ class Scanner:
             if len(compact(name)) >= REFERENCE_LENGTH_MIN
         ]
         self.batches = {batch.id: batch for batch in batches}
+        self.groups = BatchGroups(batches)
+        self.sums = [*batches, *self.groups.join()]
+        """The batches and the groups of them that a bank may book as one row."""
         self._files = {item.end_to_end_id: batch.file for batch in batches for item in batch.items}
         self.end_to_end_ids = self._files.keys() - {""}
         self._spellings = {name for name, _ in names}
@@ -96,6 +101,7 @@ class Scanner:
             for item in batch.items:
                 if item.reference in batch.unexecuted:
                     self._unexecuted[item.reference, item.cents].add(batch.id)
+        for batch in self.sums:
             self._batches_by_total[batch.cents].append(batch)
             rest = tuple(item for item in batch.items if item.reference not in batch.unexecuted)
             if batch.unexecuted and rest:
@@ -124,7 +130,7 @@ class Scanner:
         return not (mentions.references or mentions.members)
 
     def list_batches(self, total_cents: int) -> Sequence[Batch]:
-        """Return the batches with a given total, with or without their unexecuted items."""
+        """Return the batches and groups with a total, with or without their unexecuted items."""
         return self._batches_by_total.get(total_cents, ())
 
     def find_batches(self, row: BankRow) -> list[Batch]:
@@ -158,19 +164,21 @@ class Scanner:
 
     def is_repeated(self, batch: Batch, item: BatchItem) -> bool:
         """Return whether a payment was withdrawn, or repeats one that was withdrawn or marked."""
-        others = self._unexecuted.get((item.reference, item.cents), set()) - {batch.id}
+        own_id = self.groups.locate(batch.id, item.reference)
+        others = self._unexecuted.get((item.reference, item.cents), set()) - {own_id}
         return batch.is_withdrawn or bool(others)
 
     def has_rival(self, row: BankRow, batch: Batch) -> bool:
         """Return whether a batch's total may also be money that was withdrawn or marked before."""
         references = {item.reference for item in batch.items}
+        ids = self.groups.list_ids(batch)
         return any(
-            other.id != batch.id
+            other.id not in ids
             and other.day <= row.day
             and sum(i.cents for i in other.items if i.reference in other.unexecuted)
             == row.net_cents
             and not references.isdisjoint(other.unexecuted)
-            for other in self.batches.values()
+            for other in self.sums
             if other.unexecuted
         )
 

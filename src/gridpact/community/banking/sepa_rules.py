@@ -58,6 +58,8 @@ class Order:
     """Name of the account's holder, if that is not the member."""
     reuses_reference: bool = False
     """Whether the mandate is new, but has the reference of an earlier one that was debited."""
+    is_taken_over: bool = False
+    """Whether the mandate was signed while another program billed, which may have used it."""
 
 
 def deduct_underway(item: OpenItem, attempts: Iterable[Attempt]) -> OpenItem | None:
@@ -124,7 +126,9 @@ def schedule(
         amendment = Amendment()
         if mandate:
             amendment = _find_amendment(sent, creditor, order.history)
-            sequence = "RCUR" if order.history or mandate in used else "FRST"
+            # RCUR is valid for a first debit too, while FRST is wrong for a mandate in use.
+            is_used = order.history or order.is_taken_over or mandate in used
+            sequence = "RCUR" if is_used else "FRST"
             used.add(mandate)
         transactions.append(
             Transaction(

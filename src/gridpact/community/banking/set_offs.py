@@ -34,6 +34,8 @@ class Position(NamedTuple):
     terms: Terms
     day: date
     """The day on which the amount last grew."""
+    ordered_cents: int = 0
+    """The further amount that an order at the bank would settle, with the sign of that order."""
 
 
 class SetOff(NamedTuple):
@@ -52,7 +54,8 @@ def choose_set_offs(positions: Sequence[Position], stored: Iterable[SetOff]) -> 
         positions: in the order in which they arose.
         stored: the existing set-offs, the oldest first.
     """
-    free_cents = defaultdict(int, {position.reference: position.cents for position in positions})
+    # An order may still fail, so it takes no set-off back. The credit would be paid out at once.
+    free_cents = defaultdict(int, {p.reference: p.cents + p.ordered_cents for p in positions})
 
     def take(debt: str, credit: str, max_cents: int) -> int:
         cents = max(0, min(max_cents, free_cents[debt], -free_cents[credit]))
@@ -65,6 +68,8 @@ def choose_set_offs(positions: Sequence[Position], stored: Iterable[SetOff]) -> 
             yield set_off._replace(cents=-lost_cents)
     credits_by_parties = defaultdict(list)
     for position in positions:
+        rest_cents = free_cents[position.reference] - position.ordered_cents
+        free_cents[position.reference] = rest_cents if rest_cents * position.cents > 0 else 0
         if free_cents[position.reference] < 0:
             credits_by_parties[position.parties].append(position)
     for debt in positions:

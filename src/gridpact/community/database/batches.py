@@ -24,11 +24,14 @@ def select_batches(db: Connection) -> list[Batch]:
     return [batch for batch in select_all_batches(db) if not batch.is_withdrawn]
 
 
-def select_all_batches(db: Connection, condition: str = "1") -> list[Batch]:
+def select_all_batches(
+    db: Connection, condition: str = "1", *, with_empty: bool = False
+) -> list[Batch]:
     """Return the batches, also the withdrawn ones, in the order in which they were prepared.
 
     Args:
         condition: SQL that selects the items by their `reference`.
+        with_empty: whether to include the batches that have none of these items.
     """
     items = defaultdict(list)
     for row in db.execute(
@@ -53,7 +56,7 @@ def select_all_batches(db: Connection, condition: str = "1") -> list[Batch]:
         unexecuted = tuple(item.reference for item in own) if is_withdrawn else marks[key]
         facts = file, creditors.get(key), unexecuted, is_withdrawn, _parse_creation_day(file)
         batches.append(Batch(key, date.fromisoformat(day), own, *facts))
-    return [batch for batch in batches if batch.items]
+    return [batch for batch in batches if batch.items or with_empty]
 
 
 def _parse_creation_day(file: str) -> date | None:

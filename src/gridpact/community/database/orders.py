@@ -60,7 +60,9 @@ def update_order_states(db: Connection) -> None:
         "SELECT reference FROM changed_references UNION SELECT reference FROM sepa_items"
         " JOIN sepa_batches ON id = batch_id WHERE state = 'withdrawn'"
     )
-    if not (batches := select_all_batches(db, f"reference IN ({scope})")):
+    # The total of a file is booked on its first batch, which may have no changed account.
+    batches = select_all_batches(db, f"reference IN ({scope})", with_empty=True)
+    if not any(batch.items for batch in batches):
         return
     condition = f"id IN (SELECT voucher_id FROM account_entries WHERE reference IN ({scope}))"  # noqa: S608
     payments = [

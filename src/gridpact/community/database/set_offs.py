@@ -82,7 +82,9 @@ def select_positions(db: Connection, members: Collection[str], view: AccountView
     for reference, member in owners.items():
         sent_cents = view.sent_cents.get(reference, 0)
         cents = _compute_free_cents(balances[reference], sent_cents, lost[reference])
-        if not cents or reference == make_sales_reference(member):
+        whole_cents = _compute_free_cents(balances[reference], 0, lost[reference])
+        ordered_cents = whole_cents - cents if whole_cents * sent_cents > 0 else 0
+        if not (cents or ordered_cents) or reference == make_sales_reference(member):
             continue
         if document := drafted.get(reference):
             rank, day = math.inf, document.issued
@@ -100,7 +102,7 @@ def select_positions(db: Connection, members: Collection[str], view: AccountView
         if document:
             terms = Terms(document.kind, document.issued, document.due)
         parties = member, parse_issuer(document.number) if document else ""
-        ranked.append((rank, Position(reference, cents, parties, terms, day)))
+        ranked.append((rank, Position(reference, cents, parties, terms, day, ordered_cents)))
     return [position for _, position in sorted(ranked, key=lambda pair: pair[0])]
 
 

@@ -225,6 +225,8 @@ class Due(NamedTuple):
     """The last billed day of an amount that waits for the member's next document."""
     was_carried: bool = False
     """Whether the amount was carried forward, and is due because no next document is expected."""
+    awaits_debit: bool = False
+    """Whether the amount is a refund that arises only if the bank executes a pending debit."""
 
     @property
     def is_remainder(self) -> bool:
@@ -309,6 +311,8 @@ def _list_dues(office: Office) -> Iterator[Due]:
             needs_confirmation = rest_cents < 0 and reference in unconfirmed
             due = Due(item, rest_cents, None, "", held.get(reference, ""), needs_confirmation)
             document = documents.get(reference)
+            if rest_cents < 0 and rest_cents < item.open_cents:
+                due = due._replace(awaits_debit=True)
             # An overpayment waits for its confirmation instead.
             is_untouched = rest_cents == item.open_cents and not needs_confirmation
             if document and document.carried_forward and is_untouched:
@@ -342,7 +346,7 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
         name = label_member(parties[number].name, number, shared_names)
         if len(own) > 1:
             yield f"{name} {describe(sum(due.cents for due in own))} together:"
-        for item, cents, sent, _, period, needs_confirmation, carried_from, _ in own:
+        for item, cents, sent, _, period, needs_confirmation, carried_from, _, awaits in own:
             when = f"due {'since' if item.due < today else 'on'} {item.due}"
             if item.is_sales_account and cents > 0:
                 when = "deducted from the next payouts"
@@ -354,6 +358,8 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
                 when = "overpaid, perhaps for a written-off debt: see `community bank list`"
             elif needs_confirmation:
                 when = "overpaid: confirm the refund with `community bank refund`"
+            elif awaits:
+                when = "only once the direct debit is booked"
             elif carried_from:
                 when = "carried forward to the next document"
             elif sent:

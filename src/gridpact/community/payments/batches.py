@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking import batch_of
 from gridpact.community.banking.attempts import sum_underway
+from gridpact.community.banking.batch_groups import BatchGroups
 from gridpact.community.database.batches import (
     delete_batches,
     insert_batch,
@@ -208,7 +209,8 @@ def _find_interrupted(office: Office) -> tuple[list[Batch], list[Batch]]:
     written: list[Batch] = []
     unwritten: list[Batch] = []
     if pending:
-        pending -= {payment.batch for payment in payments_of(office)}
+        groups = BatchGroups(batches_of(office))
+        pending -= {key for payment in payments_of(office) for key in groups.list_settled(payment)}
         for batch in batches_of(office):
             if batch.id in pending:
                 exists = locate_file(office.folder / FOLDER / batch.file).exists()

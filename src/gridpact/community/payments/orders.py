@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import replace
+from datetime import date
 from typing import TYPE_CHECKING
 
 from stdnum import iban
@@ -51,7 +52,7 @@ from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
-    from datetime import date, datetime
+    from datetime import datetime
 
     from gridpact.community.banking.items import OpenItem
     from gridpact.community.banking.sepa_xml import Transaction
@@ -136,6 +137,7 @@ def _make_orders(
     with read_database(office.folder) as db:
         versions, debited = select_mandate_versions(db), select_debited_mandates(db)
     ids = EndToEndIds(office, batches)
+    first_billed_day = office.settings.first_billed_day or date.min
     by_member: Attempts = defaultdict(list)
     first_use: dict[str, tuple[str, str]] = {}
     for reference, earlier in attempts.items():
@@ -192,6 +194,7 @@ def _make_orders(
             end_to_end_id=ids.choose(item, len(earlier)),
             account_holder=member.account_holder,
             reuses_reference=reuses_reference(member, debited.get(member_id, ())),
+            is_taken_over=bool(item.mandate and item.mandate.signed < first_billed_day),
         )
         orders.append(order)
     return orders, problems

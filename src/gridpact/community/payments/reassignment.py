@@ -67,6 +67,8 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
     allocation = None if has_account else books.matcher.allocate(entry.row, wanted)
     allocation = allocation or books.matcher.allocate_oldest_first(entry.row, wanted)
     if allocation is None:
+        if len(wanted) == 1 and wanted[0] in batches:
+            raise _reject(name, _explain_batch(books, wanted[0], entry))
         for target in wanted:
             require_bookable(books.office, target, name)
         items, currency = books.matcher.items, books.office.settings.currency
@@ -183,6 +185,22 @@ def _ask_which(books: Reconciliation, reference: str, entries: Sequence[Entry]) 
         reference=reference,
     )
     return _reject(reference, text)
+
+
+def _explain_batch(books: Reconciliation, batch_id: str, entry: Entry) -> Message:
+    """Return the reason why an entry cannot be booked on a batch, or on the file with its id."""
+    currency, scanner = books.office.settings.currency, books.matcher.scanner
+    sums = [batch for batch in scanner.sums if batch_id in scanner.groups.list_ids(batch)]
+    if any(batch.cents == entry.row.net_cents for batch in sums):
+        return Message("{batch} is booked already, in whole or in part.", batch=batch_id)
+    nearest = min(sums, key=lambda batch: abs(batch.cents - entry.row.net_cents))
+    return Message(
+        "The total of {batch} is {total}, but this entry has {amount}. If the bank left out a "
+        "payment, mark it as not executed.",
+        batch=batch_id,
+        total=Money(nearest.cents * NANO_PER_CENT, currency),
+        amount=Money(entry.row.net_cents * NANO_PER_CENT, currency),
+    )
 
 
 def _require_single_payment(entry: Entry) -> Entry:

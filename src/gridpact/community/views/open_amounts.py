@@ -26,6 +26,7 @@ State = Literal[
     "overpaid",
     "held",
     "cancelled",
+    "awaits_debit",
     "to_pay",
     "advanced",
     "open",
@@ -120,6 +121,8 @@ def _find_state(due: Due, today: date) -> State:
         return "at_bank"
     if due.needs_confirmation:
         return "overpaid"
+    if due.awaits_debit:
+        return "awaits_debit"
     if due.carried_from:
         return "carried"
     if due.cents < 0:

@@ -95,8 +95,8 @@ def test_a_payment_beside_a_direct_debit_is_set_off_only_once_that_is_booked(clo
     pay(office, ADA, 1)
     june, july = list_references(office, ADA)
     assert [due[1:] for due in dues(office) if due.item.reference == june] == [
-        (96, date(2026, 7, 17), "2026-07-03-0900-collection.xml", "", False, None, False),
-        (-1, None, "", "", False, None, False),
+        (96, date(2026, 7, 17), "2026-07-03-0900-collection.xml", "", False, None, False, False),
+        (-1, None, "", "", False, None, False, True),
     ]
     assert (paid_and_sent(office, june), paid_and_sent(office, july)) == ((1, 96), (0, 0))
     assert read_transfers(office) == []
@@ -175,7 +175,7 @@ def test_a_carried_amount_is_listed_as_such_until_it_is_overpaid(close_june):
         "Ben Kern owes 0.96 EUR, 2026-0003, carried forward to the next document"
     ]
     pay(office, BEN, 97)
-    assert dues(office)[-1][1:] == (-1, None, "", "", True, None, False)
+    assert dues(office)[-1][1:] == (-1, None, "", "", True, None, False, False)
     assert "bank refund" in list_lines(office, "Ben")[0]
     bookings.confirm_refunds(office, [invoice.number])
     assert plan(office, BEN, LATE) == ([-1], [])

@@ -15,6 +15,7 @@ _CHIPS: dict[State, tuple[Message, str]] = {
     "overpaid": (Message("Overpaid"), "wait"),
     "held": (Message("Payout held"), "wait"),
     "cancelled": (Message("Awaiting replacement"), "wait"),
+    "awaits_debit": (Message("Only if also debited"), "wait"),
     "to_pay": (Message("To pay out"), "wait"),
     "advanced": (Message("Deducted from next payouts"), "wait"),
     "open": (Message("Not due yet"), ""),
@@ -41,6 +42,8 @@ def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
         return Message("Match payments"), f"{PATH}/unmatched"
     if amount.state in ("at_bank", "needs_statement"):
         return Message("Import bank statement"), f"{PATH}/statements"
+    if amount.state == "awaits_debit":  # That page warns of the file, and can withdraw it.
+        return Message("Review"), f"{PATH}/files"
     if amount.is_planned:
         return Message("Create bank file"), f"{PATH}/files"
     if amount.state in ("held", "carried"):

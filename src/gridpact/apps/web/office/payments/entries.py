@@ -134,6 +134,7 @@ def render_entry(request: WebRequest, label: str, form: Form | None = None) -> R
     query = (form.values if form else request.query_params).get("q", "").strip()
     suggestions = suggest(finances, [stored]) if stored else []
     unclear = finances.unclear_returns.get(stored.label) if stored and entry.cents < 0 else None
+    items, more = search_items(finances, stored.row, query) if stored and suggestions else ([], 0)
     return render(
         request,
         "office/payments/entry.html",
@@ -143,7 +144,8 @@ def render_entry(request: WebRequest, label: str, form: Form | None = None) -> R
         charge_cents=entry.cents - sum(cents for _, cents in entry.parts),
         question=suggestions[0] if suggestions else None,
         query=query,
-        items=search_items(finances, stored.row, query) if stored and suggestions else [],
+        items=items,
+        more_count=more,
         takes_category=bool(other and other.state not in {"reversed", "possible_duplicate"}),
         form=form or fill_category(other),
         reason_form=unclear and (form or Form({"reason": unclear.answer})),

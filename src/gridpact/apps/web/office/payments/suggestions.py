@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from gridpact.community.views.finances import Finances
 
 ITEMS_SHOWN, ACCOUNTS_SHOWN = 15, 3
+_ID_PREFIX_MIN = 6
+"""Length from which a query is compared with the beginnings of batch ids."""
 _REASONS = (
     Message("Reference matches"),
     Message("IBAN matches"),
@@ -62,8 +64,14 @@ def suggest(finances: Finances, entries: Iterable[Entry]) -> list[Choices]:
     ]
 
 
-def search_items(finances: Finances, row: BankRow, query: str) -> list[OpenItem]:
-    """Return the invoices that match a query, or the open ones without it, nearest amount first."""
+def search_items(finances: Finances, row: BankRow, query: str) -> tuple[list[OpenItem], int]:
+    """Return the invoices that match a query, or the open ones without it, nearest amount first.
+
+    Returns:
+        the invoices to show, and the number of further matches.
+    """
+    if ordered := _search_batches(finances, query):
+        return ordered, 0  # All are shown, because a sum needs all its parts.
     words, matches, cents = query.casefold().split(), [], row.cents
     for item in finances.books.matcher.items.values():
         party, amount = item.member, spell_amount(item.open_cents)
@@ -78,7 +86,19 @@ def search_items(finances: Finances, row: BankRow, query: str) -> list[OpenItem]
     shown = {item.reference: item for item in matches[:ITEMS_SHOWN]}
     for item in islice(_search_accounts(finances, row, words), ACCOUNTS_SHOWN):
         shown.setdefault(item.reference, finances.books.matcher.items.get(item.reference, item))
-    return list(shown.values())
+    return list(shown.values()), sum(item.reference not in shown for item in matches)
+
+
+def _search_batches(finances: Finances, query: str) -> list[OpenItem]:
+    """Return the invoices in the SEPA batch or file that a query names by its id or file name."""
+    matcher = finances.books.matcher
+    references = {
+        item.reference: None
+        for batch in (matcher.scanner.sums if len(query) >= _ID_PREFIX_MIN else ())
+        if batch.id.upper().startswith(query.upper()) or batch.file == query
+        for item in batch.items
+    }
+    return [matcher.items[reference] for reference in references if reference in matcher.items]
 
 
 def _search_accounts(finances: Finances, row: BankRow, words: list[str]) -> Iterator[OpenItem]:
