@@ -16,7 +16,7 @@ def test_pages_are_searched_with_the_keyboard_alone(tmp_path: Path, browser: Bro
     page.goto((tmp_path / "manual" / "index.html").as_uri())
     page.keyboard.press("/")
     page.keyboard.type("treasurer passphrase computer fails replaced")
-    page.get_by_role("link", name="Treasurer's guide: The office and its computer").wait_for()
+    page.get_by_role("link", name="Treasurer's handbook: The office and its computer").wait_for()
     page.keyboard.press("Enter")
     page.wait_for_url("**/community.html#the-office-and-its-computer")
     page.keyboard.press("/")

@@ -205,7 +205,7 @@ def passphrase(
     """Set or change the passphrase that encrypts a validator's key.
 
     The validator reads it from GRIDPACT_PASSPHRASE or from a file; see `gridpact manual
-    validators`.
+    keys`.
 
     Example: `gridpact validator signer passphrase out/devnet/validator-2`
     """

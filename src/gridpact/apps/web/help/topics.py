@@ -39,7 +39,7 @@ TOPICS = {
     "payments": Topic(
         _OFFICE, "how-to/bookings", ("/office/payments", "/office/settings/payments")
     ),
-    "reminders": Topic(_OFFICE, "how-to/direct-debits", ("/office/payments/reminders",)),
+    "reminders": Topic(_OFFICE, "how-to/bookings", ("/office/payments/reminders",)),
     "year": Topic(_OFFICE, "how-to/bookkeeping", ("/office/reports", "/office/gains", "/record")),
     "backups": Topic(_OFFICE, "how-to/backups", ("/office/settings/backups", "/office/unlock")),
     "going-live": Topic(
@@ -56,7 +56,7 @@ TOPICS = {
     "signing-in": Topic(
         _EVERYONE, "how-to/logins", ("/sign-in", "/password", "/invitation", "/account")
     ),
-    "installing": Topic(_EVERYONE, "how-to/community"),
+    "installing": Topic(_EVERYONE, "how-to/going-live"),
 }
 """The topics in the order of the index, by the name in their address and of their files."""
 _AUDITORS_TOPIC = "year"
