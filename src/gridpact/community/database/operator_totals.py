@@ -24,7 +24,7 @@ class StoredTotal(NamedTuple):
     meter: str
     document: str
     member: str | None
-    """The id of the member who has the metering point; None for a sum of the community."""
+    """The id of the member who has the metering point; None if the row names no point."""
     created_s: float
     sent_s: float
     wh: int

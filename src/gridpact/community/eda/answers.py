@@ -36,8 +36,8 @@ class Answer(NamedTuple):
     """The content of an incoming message."""
 
     events: list[Event]
-    unknown_count: int
-    """The number of listed metering points that no member has."""
+    unknown_points: list[str]
+    """The listed metering points that no member has."""
     names_points: bool
     """Whether the message names a metering point, by which an erasure finds its file."""
 
@@ -91,7 +91,7 @@ def _read_gateway_error(root: Element, requests: Mapping[str, Event]) -> Answer:
         raise _reject(
             Message("EDA's gateway has rejected an unknown request: {reason}.", reason=reason)
         )
-    return Answer([replace(request, gateway_error=reason, is_unconfirmed=False)], 0, False)
+    return Answer([replace(request, gateway_error=reason, is_unconfirmed=False)], [], False)
 
 
 def _check_routing(root: Element, eda: Eda, mode: str) -> None:
@@ -152,7 +152,7 @@ def _read_events(
             elif code == FULL_LIST and (eda.operator_id or point[:8]) == operator:
                 member, _ = find_holder(holders, point, created.date())
                 events.append(make_event(member, point))
-        return Answer(events, len(rows.keys() - holders.keys()), bool(rows))
+        return Answer(events, sorted(rows.keys() - holders.keys()), bool(rows))
     for part in root.findall(".//{*}ResponseData") or root.findall(".//{*}MPListData") or [root]:
         point = normalize_point(_get_text(part, "MeteringPoint"))
         last_day = _read_day(part, "ConsentEnd")
@@ -171,7 +171,7 @@ def _read_events(
             last_day=last_day,
         )
         events.append(event)
-    return Answer(events, 0, bool(_get_text(root, "MeteringPoint")))
+    return Answer(events, [], bool(_get_text(root, "MeteringPoint")))
 
 
 def _read_span(row: Element) -> tuple[date, date | None]:

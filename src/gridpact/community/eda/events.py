@@ -219,6 +219,9 @@ def find_states(events: Sequence[Event]) -> dict[tuple[str, str], Event]:
         # A list need not have a participation that has yet to begin.
         if before and before.code in LISTS and before.first_day and event.is_missing:
             is_repeat = before.first_day > event.time.date()
+        # A failed registration is the reason why a list lacks the point, so its warning stays.
+        if before and before.is_rejection and before.code.endswith("_ECON") and event.is_missing:
+            is_repeat = True
         # The answer "already registered" to a second request leaves the first one in force.
         if before and _ALREADY_REGISTERED in event.responses and event.code in REJECTIONS:
             is_repeat = before.code in _REGISTERED and not before.is_missing

@@ -69,7 +69,7 @@ def convert_totals(
         if total.kind != "withdrawal" and (begun or midnight_s(first, zone) != total.start_s):
             continue
         subject, member = total.subject, None
-        if total.kind != "community":
+        if total.kind != "community" and (subject or total.kind != "withdrawal"):
             if not (own := holders.get(key_of(subject))):
                 continue
             # It belongs to the last holder who had begun by then, or else to the first one.
@@ -103,17 +103,27 @@ def find_contradictions(office: Office, people: Iterable[Person]) -> Iterator[Co
                 yield Contradiction(total, readings_wh)
 
 
+def find_withdrawn(totals: Iterable[StoredTotal], rows: Iterable[StoredTotal]) -> set[StoredTotal]:
+    """Return the totals that the withdrawals among some rows cancel."""
+    times_s = {
+        (row.subject, row.document): row.created_s
+        for row in sorted(rows, key=lambda row: row.created_s)
+        if row.kind == "withdrawal" and row.document
+    }
+    return {
+        total
+        for total in totals
+        for subject in (total.subject, "")  # Without a point, the whole message is withdrawn.
+        if total.kind != "withdrawal"
+        and total.created_s <= times_s.get((subject, total.document), -1)
+    }
+
+
 def _list_current(office: Office) -> Iterator[StoredTotal]:
     """Yield the newest version of each total, and the differences of register readings."""
     rows = read_operator_totals(office.folder)
-    withdrawals = {
-        (row.subject, row.document): row.created_s for row in rows if row.kind == "withdrawal"
-    }
-    newest = {
-        row[:6]: row
-        for row in rows
-        if not (row.document and row.created_s <= withdrawals.get((row.subject, row.document), 0))
-    }
+    withdrawn = find_withdrawn(rows, rows)
+    newest = {row[:6]: row for row in rows if row not in withdrawn}
     yield from (row for row in newest.values() if row.kind == "point")
     registers, sums = defaultdict(list), defaultdict(list)
     own_ids = read_own_ids(office) if rows else set()

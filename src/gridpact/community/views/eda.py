@@ -41,6 +41,13 @@ def read_point_states(office: Office, people: Iterable[Person]) -> dict[tuple[st
     }
 
 
+def list_messages(office: Office) -> list[Event]:
+    """Return the events, except that a point is missing from another community id's list."""
+    events = read_events(office.folder)
+    own = set(drop_other_lists(events, office.settings.eda.community_ids))
+    return [event for event in events if event in own or not (event.member and event.is_missing)]
+
+
 def check_points(office: Office, people: Sequence[Person]) -> list[Finding]:
     """Warn of rejections, and of states that the member table contradicts."""
     members, findings = {person.id: person.member for person in people}, []

@@ -47,7 +47,7 @@ def ask_about_totals(office: Office, people: Sequence[Person]) -> Iterator[Quest
                 "{name}: {count} total of the grid operator contradicts the readings.",
                 "{name}: {count} totals of the grid operator contradict the readings. This one "
                 "differs most.",
-                name=f"{names[member]}, {point}" if member else office.settings.name,
+                name=f"{names[member]}, {point}" if member else Message("Whole community"),
                 count=len(items),
             ),
             Message(

@@ -23,7 +23,7 @@ from gridpact.community.eda.requests import ZONE
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.readings.inbox import describe_held_days, list_held
-from gridpact.community.views.eda import check_points
+from gridpact.community.views.eda import check_points, list_messages
 from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange
@@ -291,6 +291,24 @@ def test_the_gateways_error_is_recorded_on_its_request(community):
     assert [held.reason for held in list_held(community.folder)] == ["eda"]
 
 
+def test_a_failed_registration_is_shown_until_a_list_has_the_point(community):
+    def write_later(*points, day):
+        return write_list("SENDEN_ECP", *points, day=day).replace(">2020-01-", ">2090-01-")
+
+    receive(community, write_gateway_error(community.apply(REGISTER).result))
+    receive(community, write_later(SUN, day=1))
+    assert list_warnings(community) == [("eda_rejected", ADA)]
+    receive(community, write_later(ADA, SUN, day=2))
+    assert list_warnings(community) == []
+
+
+def test_a_listed_point_that_no_member_has_is_named(community):
+    (inbox := community.folder / "inbox").mkdir(exist_ok=True)
+    (inbox / "list.xml").write_text(write_list("SENDEN_ECP", ADA, BEN))
+    (finding,) = community.apply(ProcessInbox(4e9, 0)).findings
+    assert (BEN in str(finding), ADA in str(finding)) == (True, False)
+
+
 def test_a_rejected_request_for_readings_is_shown_for_two_weeks(community, monkeypatch):
     request = SendEdaRequest("request-data", SUN, date(2026, 11, 1), date(2026, 11, 1))
     receive(community, write_gateway_error(community.apply(request).result))
@@ -387,6 +405,8 @@ def test_each_community_id_has_its_own_list_and_requests(community, server):
     assert list_warnings(community) == [("eda_differs", SUN)]
     receive(community, write_second(SUN, day=3), write_list("SENDEN_ECP", ADA, day=4))
     assert list_warnings(community) == []
+    shown = list_messages(Office.open(community.folder))
+    assert [(event.point, event.is_missing) for event in shown] == [(SUN, False), (ADA, False)]
     community.apply(SendEdaRequest("change-factor", SUN))
     assert read_sent(server)[1]["ECID"] == SECOND_ID
     options = "--from", LATER, "--community-id", SECOND_ID, "--yes"

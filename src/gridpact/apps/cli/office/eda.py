@@ -143,13 +143,12 @@ def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None
 
     Example: `gridpact community eda list sonnfeld`
     """
-    from gridpact.community.eda.events import read_events
     from gridpact.community.membership.directory import read_people
-    from gridpact.community.views.eda import check_points
+    from gridpact.community.views.eda import check_points, list_messages
 
     output = JsonOutput(command, as_json)
     office = open_office(folder)
-    events = sorted(read_events(folder), key=lambda event: event.point)
+    events = sorted(list_messages(office), key=lambda event: event.point)
     findings = check_points(office, read_people(folder))
     for event in events:
         typer.echo(f"{event.point}  {event.time:%Y-%m-%d %H:%M}  {event.describe()}")

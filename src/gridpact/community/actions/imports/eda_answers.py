@@ -16,7 +16,7 @@ from gridpact.community.eda.events import read_events, record_events
 from gridpact.community.findings import Finding, Level, list_stops
 from gridpact.community.membership.directory import read_people
 from gridpact.community.readings.inbox import IMPORTED, INBOX, is_complete, move_file, scan_inbox
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, shown
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
@@ -25,6 +25,9 @@ if TYPE_CHECKING:
     from gridpact.community.eda.answers import Holders
     from gridpact.community.member_types import Holding
     from gridpact.community.office import Office
+
+_POINTS_MAX = 10
+"""Number of metering points that a warning names."""
 
 
 def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, dict[str, Finding]]:
@@ -58,11 +61,14 @@ def read_answers(office: Office, now_s: float, min_age_s: int) -> tuple[int, dic
             if event.gateway_error:
                 text = join_messages(": ", event.point, event.describe())
                 findings[path.name] = Finding("eda_gateway_error", Level.WARNING, text)
-        if answer.unknown_count:
+        if points := answer.unknown_points:
             text = Message(
-                "The participation list {name} has metering points that no member has: {number}.",
+                "The participation list {name} has metering points that no member has ({number}): "
+                "{points}.",
                 name=path.name,
-                number=answer.unknown_count,
+                number=len(points),
+                points=", ".join(map(shown, points[:_POINTS_MAX]))
+                + (", …" if points[_POINTS_MAX:] else ""),
             )
             findings[path.name] = Finding("eda_unknown_points", Level.WARNING, text)
         if answer.names_points:

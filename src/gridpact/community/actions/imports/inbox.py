@@ -361,7 +361,8 @@ class _InboxPass:
             report.warnings.extend(
                 finding
                 for finding in check_import(office, outcome)
-                if finding.level is Level.WARNING and finding.code not in _ROUTINE
+                if (finding.level is Level.WARNING and finding.code not in _ROUTINE)
+                or finding.code == "message_not_billed"  # as for a file without readings
             )
             if outcome.tasks:
                 office.write(outcome.tasks, self._unlock())

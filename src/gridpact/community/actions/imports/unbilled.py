@@ -6,10 +6,14 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.operator_totals import StoredTotal, save_operator_totals
+from gridpact.community.database.operator_totals import (
+    StoredTotal,
+    read_operator_totals,
+    save_operator_totals,
+)
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.directory import read_people
-from gridpact.community.readings.operator_totals import convert_totals, list_holders
+from gridpact.community.readings.operator_totals import convert_totals, find_withdrawn, list_holders
 from gridpact.core.text.translation import Message, join_messages, verbatim
 from gridpact.energy.metering.messages.content import Cause, Remark
 
@@ -25,6 +29,8 @@ _NOT_COMPARED = Message(
     "Its totals or register readings are set aside, because no member has their metering point or "
     "they do not refer to midnight."
 )
+_WITHDRAWN = Message("It withdraws totals or register readings, which are no longer compared.")
+_NOT_FOUND = Message("It withdraws a message of which no totals or register readings are recorded.")
 
 
 class Unbilled(NamedTuple):
@@ -42,15 +48,18 @@ class Unbilled(NamedTuple):
 
 def examine_unbilled(office: Office, contents: Mapping[Path, Content]) -> Unbilled:
     """Convert the files' totals, and give one finding for all files with the same remark."""
-    holders, totals = list_holders(read_people(office.folder)), []
+    holders, zone = list_holders(read_people(office.folder)), office.settings.zone
+    rows = {path: list(convert_totals(contents[path].totals, holders, zone)) for path in contents}
+    totals = [row for own in rows.values() for row in own]
     names: defaultdict[tuple[Cause, str], list[tuple[str, Message]]] = defaultdict(list)
     for path, content in contents.items():
-        totals += (own := list(convert_totals(content.totals, holders, office.settings.zone)))
-        remarks = list(content.remarks)
-        if any(total.kind != "withdrawal" for total in content.totals) or not (
-            remarks or content.curves
-        ):
-            remarks.append(Remark(Cause.NOT_NEEDED, _RECORDED if own else _NOT_COMPARED))
+        remarks, kinds = list(content.remarks), {total.kind for total in content.totals}
+        if "withdrawal" in kinds:
+            withdrawn = find_withdrawn([*read_operator_totals(office.folder), *totals], rows[path])
+            remarks.append(Remark(Cause.NOT_NEEDED, _WITHDRAWN if withdrawn else _NOT_FOUND))
+        if kinds - {"withdrawal"}:
+            is_recorded = any(row.kind != "withdrawal" for row in rows[path])
+            remarks.append(Remark(Cause.NOT_NEEDED, _RECORDED if is_recorded else _NOT_COMPARED))
         for cause, text in remarks:
             names[cause, str(text)].append((path.name, text))
     findings = []

@@ -44,7 +44,7 @@ class Total(NamedTuple):
 
     kind: TotalKind
     subject: str
-    """The metering point, or the grid operator's id of the community."""
+    """The metering point, or the grid operator's id of the community; a withdrawal may lack it."""
     version: tuple[float, float]
     """The message's date and the envelope's time, in Unix seconds."""
     start_s: float

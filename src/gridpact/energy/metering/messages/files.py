@@ -32,6 +32,10 @@ _XML = re.compile(
 )
 """The root or the header of an Austrian message, which is the group, or of a Swiss one."""
 _UNPACK_ERRORS = (OSError, EOFError, RuntimeError, ValueError, zipfile.BadZipFile, zlib.error)
+_UNUSED = Remark(
+    Cause.NOT_NEEDED,
+    Message("A message has only values that billing does not need, such as reactive energy."),
+)
 
 
 def is_message_file(path: Path) -> bool:
@@ -78,9 +82,6 @@ def scan_file(path: Path) -> Content:
     content = Content()
     for item in contain_fault(_read_items(path), Cause.FAULT):
         content.add(item)
-    if content == Content():
-        text = Message("It has only values that billing does not need, such as reactive energy.")
-        content.add(Remark(Cause.NOT_NEEDED, text))
     return content
 
 
@@ -88,7 +89,7 @@ def _read_items(path: Path) -> Iterator[Item]:
     try:
         with closing(_read_parts(path)) as parts:
             for data in parts:
-                yield from contain_fault(_parse(data), Cause.FAULT)
+                yield from list(contain_fault(_parse(data), Cause.FAULT)) or [_UNUSED]
     except _UNPACK_ERRORS as error:
         text = Message("The file is damaged: {error}. Ask for it again.", error=str(error))
         raise MessageError(text) from error

@@ -43,7 +43,7 @@ _USE_CASES = {
     "13002": Treatment.RECORD,  # register reading of gas, and in older versions of electricity
     "13003": Treatment.SET_ASIDE,  # sums for balancing
     "13005": Treatment.SET_ASIDE,  # transfer of subsidised energy (EEG)
-    "13006": Treatment.SET_ASIDE,  # cancellation of register readings and totals
+    "13006": Treatment.RECORD,  # cancellation of register readings and totals
     "13007": Treatment.SET_ASIDE,  # gas quality
     "13008": Treatment.BILL,  # load profile of gas, and in older versions of electricity
     "13009": Treatment.RECORD,  # total of gas, and in older versions of electricity
@@ -111,7 +111,6 @@ def _read_message(message: Sequence[str], sent_s: float) -> Iterator[Item]:
     if (kind := _get(message[0], 2)) != "MSCONS":
         yield set_aside(kind) if kind in _OTHER_MESSAGES else set_aside_unknown("UNH", kind)
     elif use_case == "13006":  # A load profile is corrected by a new version instead.
-        yield set_aside("MSCONS 13006")
         yield from contain_fault(_read_withdrawals(message, sent_s), Cause.UNKNOWN)
     elif function == "1":
         yield from _read_cancellations(message, sent_s)
@@ -184,7 +183,7 @@ def _read_totals(
 
 def _read_withdrawals(message: Sequence[str], sent_s: float) -> Iterator[Total]:
     created_s, document = _read_time(message, "137"), _get(_find(message, "RFF", "ACW"), 1, 1)
-    for location in _split_groups(message, "LOC"):
+    for location in _split_groups(message, "LOC") or [["LOC"]]:  # The document alone is enough.
         point, version = _get(location[0], 2), (created_s, sent_s)
         yield Total("withdrawal", point, version, created_s, created_s, document=document)
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.core.text.translation import Message
 from gridpact.energy.metering.messages.content import (
     Cause,
     Item,
     Quantity,
+    Remark,
     Total,
     Treatment,
     contain_fault,
@@ -57,6 +59,13 @@ _PRODUCTS = {
     **dict.fromkeys(_REACTIVE, (Role.UNUSED, Role.UNUSED)),
 }
 """The role of each product at a consumption point and at a production point."""
+_CALCULATED = Remark(
+    Cause.NOT_NEEDED,
+    Message(
+        "Consumption from the grid and feed-in to the community are set aside, because they are "
+        "calculated from the metering point's other two series."
+    ),
+)
 _VALID = {"9", "5"}
 """The status of an original and of a replacement."""
 _CONDITIONS = {"": Flag.MEASURED, "56": Flag.SUBSTITUTE, "21": Flag.PROVISIONAL}
@@ -92,7 +101,8 @@ def _read_curves(root: Element) -> Iterator[Item]:
         if (product := get_text(data, "Product/ID")) not in _PRODUCTS:
             yield set_aside_unknown("Product", product)
         elif (role := _PRODUCTS[product][bool(producer)]) is Role.UNUSED:
-            continue
+            if product not in _REACTIVE:
+                yield _CALCULATED
         elif (resolution := _get_resolution(data)) not in _RESOLUTIONS_S:
             yield set_aside_unknown("Resolution", resolution)
         else:

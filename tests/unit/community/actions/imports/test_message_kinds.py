@@ -163,6 +163,7 @@ def test_each_of_the_six_swiss_sums_is_checked_unless_it_is_another_communitys(f
     assert ask(folder) == []
     list_held(folder, *wrong)
     assert [item.finding.values["count"] for item in ask(folder)] == [6]
+    assert Office.open(folder).settings.name not in str(ask(folder)[0].finding)
 
 
 def test_a_contradiction_lasts_until_it_is_answered_corrected_or_withdrawn(folder, tmp_path):
@@ -183,6 +184,32 @@ def test_a_contradiction_lasts_until_it_is_answered_corrected_or_withdrawn(folde
     assert list_held(folder, withdrawal.replace(b"UNS+D", b"RFF+ACW:D2'UNS+D")) == []
     assert ask(folder) == []
     assert not list(describe_cancelled(Office.open(folder), *DAYS))
+
+
+@pytest.mark.parametrize("is_early", [False, True])
+def test_a_withdrawal_without_a_point_cancels_the_message_that_it_names(folder, is_early):
+    def withdraw(document):
+        data = mscons_message(13006, "", CREATED + STEP, function=1).replace(b"172+", b"172")
+        data = data.replace(b"UNS+D", b"RFF+ACW:%s'UNS+D" % document)
+        return [str(item) for item in deliver(folder, [("w.txt", data)]).warnings]
+
+    if is_early:
+        withdraw(b"D1")
+    list_held(folder, mscons(ADA, VALUES, CREATED), write_total(DAY_WH + 2000))
+    without_effect = withdraw(b"D9")
+    assert len(ask(folder)) == (0 if is_early else 1)
+    assert withdraw(b"D1") != without_effect
+    assert ask(folder) == []
+
+
+def test_each_reason_to_set_a_message_aside_is_reported_from_a_zip_with_readings(folder):
+    with zipfile.ZipFile(packed := io.BytesIO(), "w") as archive:
+        archive.writestr("master.xml", MASTER_DATA)
+        for product in (WHOLE, REST, "8716867000047"):
+            archive.writestr(product, sdat_e66(ADA, VALUES, CREATED, product=product))
+    report = deliver(folder, [("all.zip", packed.getvalue())])
+    assert list(report.imported) == ["all.zip"]
+    assert [item.code for item in report.warnings] == ["message_not_billed"] * 3
 
 
 def test_a_withdrawal_that_an_earlier_release_logged_cancels_no_readings(folder, tmp_path):

@@ -13,9 +13,8 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.eda import Process, SendEdaRequest
-from gridpact.community.eda.events import read_events
 from gridpact.community.eda.requests import derive_request_id
-from gridpact.community.views.eda import check_points
+from gridpact.community.views.eda import check_points, list_messages
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -80,9 +79,7 @@ def _render(
         processes=_PROCESSES,
         points={holding.point: holding.point for holding in person.member.points},
         community_ids={name: name for name in office.settings.eda.community_ids},
-        events=[
-            item for item in read_events(office.folder)[::-1] if item.member in {"", member_id}
-        ],
+        events=[item for item in list_messages(office)[::-1] if item.member in {"", member_id}],
         findings=check_points(office, [person]),
         request_id=derive_request_id,
     )
