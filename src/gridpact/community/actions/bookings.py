@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from enum import StrEnum
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.statements import read_statements
@@ -15,7 +16,7 @@ from gridpact.community.database.bank import PENDING, State, save_refund
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import read_mappings
 from gridpact.community.findings import Finding
-from gridpact.community.payments import reassignment
+from gridpact.community.payments import reassignment, remapping
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
 from gridpact.community.payments.statement_balances import (
@@ -95,6 +96,8 @@ class Draft:
     records: StatementRecords
     digests: Sequence[str]
     """The digests of the files, by which the inbox knows that they need no more attention."""
+    findings: Sequence[Finding] = ()
+    """The way in which mapped tables were read, and the consequences of a changed mapping."""
 
     @property
     def has_news(self) -> bool:
@@ -189,9 +192,14 @@ def draft_booking(
     Raises:
         InputError: a file is unreadable or has future dates, or a decision is invalid.
     """
-    statements = _read_files(office, files, today, answers)
+    contents = _read_files(office, files, today, answers)
+    statements = tuple(statement for content in contents for statement in content)
     rows = [row for statement in statements for row in statement.rows]
     books = Reconciliation(office, find_lost_batches(office, rows, today))
+    findings = list(remapping.describe_columns(statements, office.settings.currency))
+    for path, content in zip(files, contents, strict=True):
+        read_again = partial(_read_file, office, path, {**answers, "columns": None})
+        findings += remapping.void_misread_entries(books, content, read_again)
     places: reassignment.Places = defaultdict(list)
     imports = [(statement, books.read(statement.rows)) for statement in statements]
     records = plan_records(office, imports, len(books.stored), today)
@@ -200,6 +208,7 @@ def draft_booking(
             places[row.place].append(entry_id)
     row_ids = [entry_id for ids in places.values() for entry_id in ids]
     scope = sorted(set(filter(None, row_ids))) if files else list(books.entries)
+    findings += remapping.suspend_doubtful_entries(books, statements, scope)
 
     paid = paid or {}
     named = [*paid, *ignored, *duplicates]
@@ -221,7 +230,7 @@ def draft_booking(
     kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
     books.match_waiting()
     digests = [hash_file(path) for path in files]
-    return Draft(books, today, statements, row_ids, scope, tuple(kept), records, digests)
+    return Draft(books, today, statements, row_ids, scope, tuple(kept), records, digests, findings)
 
 
 def list_unmatched(office: Office) -> tuple[Question, ...]:
@@ -271,19 +280,26 @@ def confirm_refunds(office: Office, names: Sequence[str]) -> list[OpenItem]:
     return list(items.values())
 
 
+def _read_file(
+    office: Office,
+    path: Path,
+    answers: Mapping[str, str | None],
+    mappings: Mapping[str, str] | None = None,
+    direction: str | None = None,
+) -> list[Statement]:
+    """Read a file; `mappings` and `direction` replace the remembered and the answered ones."""
+    currency, sender = office.settings.currency, office.settings.sender
+    direction = direction or answers.get("direction")
+    answers = {**answers, "qr_iban": sender.qr_iban, "direction": direction}
+    mappings = {**read_mappings(office.folder), **(mappings or {})}
+    return read_statements(path, mappings, currency=currency, own_iban=sender.iban, **answers)
+
+
 def _read_files(
     office: Office, files: Sequence[Path], today: date, answers: Mapping[str, str | None]
-) -> tuple[Statement, ...]:
-    currency, own_iban = office.settings.currency, office.settings.sender.iban
-    answers = {**answers, "qr_iban": office.settings.sender.qr_iban}
-    mappings = read_mappings(office.folder)
-    statements = tuple(
-        statement
-        for path in files
-        for statement in read_statements(
-            path, mappings, currency=currency, own_iban=own_iban, **answers
-        )
-    )
+) -> list[list[Statement]]:
+    contents = [_read_file(office, path, answers) for path in files]
+    statements = [statement for content in contents for statement in content]
     if answers.get("columns") and len({key for item in statements for key in item.mappings}) > 1:
         text = Message("The files have different columns. Import them one at a time.")
         raise InputError([Problem("", text)])
@@ -302,7 +318,7 @@ def _read_files(
     ]
     if problems:
         raise InputError(problems)
-    return statements
+    return contents
 
 
 def _join(selected: Mapping[str, Sequence[int]], names: Iterable[str]) -> list[int]:

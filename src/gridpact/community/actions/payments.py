@@ -103,14 +103,17 @@ class BookPayments(Action[Draft, Report]):
         ):
             raise InputError([Problem("", OUTDATED)])
         decisions = [new for _, new in report.changes], [item.entry for item in report.unmatched]
-        return Plan(draft, check_balances(office, draft.books.entries), compute_digest(decisions))
+        findings = [*draft.findings, *check_balances(office, draft.books.entries)]
+        return Plan(draft, findings, compute_digest(decisions))
 
     def apply(self, session: Session, preview: Draft) -> ActionOutcome[Report]:
         """Write the bookings."""
         report = preview.commit(session.key)
         if mappings := preview.new_mappings:
             with write_database(session.office.folder) as db:
-                save_mappings(db, mappings, session.author, session.today)
+                save_mappings(
+                    db, mappings, len(preview.books.stored), session.author, session.today
+                )
         booked = {reference for _, entry in report.changes for reference, _ in entry.payment.parts}
         findings = [*report.findings, *check_double_payments(session.office, booked)]
         if not self.files:

@@ -114,6 +114,8 @@ class Statement:
     """The account of each row, as in `Balances`."""
     mappings: Mapping[str, str] = field(default_factory=dict, compare=False)
     """The table's columns by the key of its layout, if they are worth remembering."""
+    columns: tuple[str, ...] = field(default=(), compare=False)
+    """A table's columns, for messages: the date, and the amount or the credit and the debit."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking.continuity import Movement
 from gridpact.community.banking.items import Balances
-from gridpact.community.database.answers import Answer, insert_answers, read_answers
+from gridpact.community.database.answers import Answer, insert_answers
+from gridpact.community.database.cache import cache_query
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -84,19 +85,31 @@ def save_statements(
     )
 
 
+@cache_query
+def read_mapping_history(db: Connection) -> dict[str, list[tuple[str, int]]]:
+    """Return each layout's mappings, oldest first, with the number of entries stored before."""
+    history = defaultdict(list)
+    query = "SELECT subject, answer, value FROM answers WHERE instr(subject, ?) = 1 ORDER BY id"
+    for subject, text, count in db.execute(query, (_COLUMNS,)):
+        history[subject.removeprefix(_COLUMNS)].append((text, int(count or 0)))
+    return dict(history)
+
+
 def read_mappings(folder: Path) -> dict[str, str]:
     """Return the remembered columns of banks' tables, by the key of their layout."""
-    return {
-        subject.removeprefix(_COLUMNS): item.answer
-        for subject, item in read_answers(folder).items()
-        if subject.startswith(_COLUMNS)
-    }
+    return {key: history[-1][0] for key, history in read_mapping_history(folder).items()}
 
 
-def save_mappings(db: Connection, mappings: Mapping[str, str], author: str, day: date) -> None:
+def save_mappings(
+    db: Connection, mappings: Mapping[str, str], entry_count: int, author: str, day: date
+) -> None:
     """Remember the columns of banks' tables, in place of earlier ones for their layouts."""
     insert_answers(
-        db, [Answer(_COLUMNS + key, "", "", text, author, day) for key, text in mappings.items()]
+        db,
+        [
+            Answer(_COLUMNS + key, "", str(entry_count), text, author, day)
+            for key, text in mappings.items()
+        ],
     )
 
 

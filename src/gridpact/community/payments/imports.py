@@ -36,13 +36,20 @@ def undo_import(office: Office, added: range, matched: Collection[int], key: Sig
     if entries[-1].id not in added:
         text = Message("Another statement was imported since. Undo single entries instead.")
         raise InputError([Problem("", text)])
-    duplicates = {State.POSSIBLE_DUPLICATE, State.DUPLICATE}
     for entry in entries:
-        # Its money was counted in a removed row, and would otherwise leave the books with it.
-        resembles_removed = entry.state in duplicates and entry.similar_id in added
-        if entry.id in added:
-            books.change(entry.id, State.VOID)
-        elif resembles_removed or (entry.id in matched and entry.state is State.BOOKED):
+        if entry.id in matched and entry.state is State.BOOKED:
             books.change(entry.id, State.UNMATCHED)
+    void_entries(books, set(removed))
     books.commit(key)
     return len(removed)
+
+
+def void_entries(books: Reconciliation, ids: Collection[int]) -> None:
+    """Take bank entries out of the books, and reverse their bookings."""
+    duplicates = {State.POSSIBLE_DUPLICATE, State.DUPLICATE}
+    for entry in list(books.entries.values()):
+        if entry.id in ids:
+            books.change(entry.id, State.VOID)
+        elif entry.state in duplicates and entry.similar_id in ids:
+            # Its money was counted in a removed row, and would otherwise leave the books with it.
+            books.change(entry.id, State.UNMATCHED)

@@ -12,6 +12,7 @@ from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
 from gridpact.apps.cli.office.runner import Runner, Strict
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
+from gridpact.core.errors import InputError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -115,6 +116,7 @@ def import_(
     """
     from gridpact.apps.cli.office.pay_report import encode_report
     from gridpact.community.actions.payments import BookPayments
+    from gridpact.community.banking.readers.mapping import ColumnQuestionError
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     references, paid = _split_assignments(meant or ())
@@ -128,7 +130,10 @@ def import_(
         "columns": "\n".join(columns or ()) or None,
     }
     decisions = paid, ignored or (), duplicates or (), references
-    report = runner.run(BookPayments(files, *decisions, answers)).result
+    try:
+        report = runner.run(BookPayments(files, *decisions, answers)).result
+    except ColumnQuestionError as error:
+        raise InputError([*error.problems, *error.list_columns()]) from None
     printer = _make_printer(runner.office)
     lines = [*printer.format_refunds(runner.office), *printer.format_report(report)]
     _print((encode_report(report), lines), as_json, runner)

@@ -14,14 +14,13 @@ from gridpact.community.banking.readers.dates import parse_date
 from gridpact.community.banking.readers.layout import Layout
 from gridpact.community.banking.readers.mapping import (
     ASK,
-    ROWS_SHOWN,
     ColumnQuestionError,
     is_complete,
     parse_mapping,
 )
 from gridpact.community.banking.readers.options import ReadOptions, rejection
 from gridpact.community.banking.readers.vocabulary import COLUMNS, LABELS, normalize_word
-from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.header import HEAD_ROWS
 
@@ -29,6 +28,11 @@ _ROLES = {name: role for role, names in COLUMNS.items() for name in names}
 _UNIT = re.compile(
     r"(.+?)(?: in (?![(\[])| |\(|\[|_)[(\[ ]*([A-Za-z]{3}|euros?|[€£$]) ?[)\]]?", re.IGNORECASE
 )
+_DOUBT = Message(
+    "The columns of the date and the amount are not certain. Name them once by title or number: "
+    "add --column NAME=date, and either --column NAME=amount or --column NAME=debit (money paid) "
+    "--column NAME=credit (money received)."
+).in_browser(Message("The columns of the date and the amount are not certain."))
 
 
 def find_layout(rows: list[Row], name: str, options: ReadOptions) -> Layout:
@@ -81,7 +85,7 @@ def find_layout(rows: list[Row], name: str, options: ReadOptions) -> Layout:
     try:
         _apply_mapping(layout, mapping)
         if is_asked or not is_complete(layout.mapping):
-            raise rejection(name, _describe_doubt(layout))
+            raise rejection(name, _DOUBT)
     except InputError as error:
         if not sample:
             message = Message("The file has no row with a date and an amount. Download CAMT.053.")
@@ -91,8 +95,8 @@ def find_layout(rows: list[Row], name: str, options: ReadOptions) -> Layout:
 
 
 def ask_for_columns(layout: Layout, problems: list[Problem]) -> ColumnQuestionError:
-    """Return the error that shows a table's first rows and the roles that are found so far."""
-    rows = [row.cells for row in layout.body if row.has_date_and_amount][:ROWS_SHOWN]
+    """Return the error that shows a table's rows and the roles that are found so far."""
+    rows = [row.cells for row in layout.body if row.has_date_and_amount]
     titles = [layout.title(column) for column in range(layout.width)]
     return ColumnQuestionError(problems, titles, rows, layout.mapping)
 
@@ -118,20 +122,6 @@ def _apply_mapping(layout: Layout, mapping: str) -> None:
         if not layout.roles[role]:
             del layout.roles[role]
     layout.roles.update({role: [column] for role, column in chosen.items()})
-
-
-def _describe_doubt(layout: Layout) -> Message:
-    columns = shown(", ".join((layout.header or next(iter(layout.body), Row("", ()))).cells))
-    return Message(
-        "The columns of the date and the amount are not certain in {columns}. Name them once "
-        "by title or number: add --column NAME=date, and either --column NAME=amount or "
-        "--column NAME=debit --column NAME=credit.",
-        columns=columns,
-    ).in_browser(
-        Message(
-            "The columns of the date and the amount are not certain in {columns}.", columns=columns
-        )
-    )
 
 
 def find_header_roles(rows: list[Row]) -> tuple[int | None, set[str]]:

@@ -10,6 +10,7 @@ from gridpact.community.banking.readers.cells import Row
 from gridpact.community.banking.readers.dates import parse_booking_date
 from gridpact.community.banking.readers.mapping import ROLES
 from gridpact.community.banking.readers.vocabulary import normalize_word
+from gridpact.core.errors import SHOWN_MAX
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,11 @@ class Layout:
     def title(self, column: int | None) -> str:
         """Return the name of a column, or an empty string if it has none."""
         return self.header.cell(column) if self.header else ""
+
+    def describe(self, column: int) -> str:
+        """Return a column's number from 1, with its title if it has one."""
+        title = "".join(filter(str.isprintable, self.title(column)))[:SHOWN_MAX]
+        return f"{column + 1} ({title})" if title else str(column + 1)
 
     @property
     def amount_columns(self) -> list[int]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
@@ -24,7 +24,15 @@ class ColumnQuestionError(InputError):
         roles: Mapping[str, int],
     ) -> None:
         super().__init__(problems)
-        self.titles, self.rows, self.roles = titles, rows, roles
+        self.titles, self.rows, self.roles = titles, rows[:ROWS_SHOWN], roles
+        self._all_rows = rows
+
+    def list_columns(self) -> Iterator[Problem]:
+        """Yield a line for each column, with its number, its title and its first value."""
+        for column, title in enumerate(self.titles):
+            cells = (cell for row in self._all_rows for cell in row[column : column + 1] if cell)
+            sample = f"such as {shown(cell)}" if (cell := next(cells, "")) else "empty"
+            yield Problem(f"column {column + 1}", f"{shown(title)}, {sample}" if title else sample)
 
 
 def parse_mapping(text: str, titles: Sequence[str]) -> dict[str, int]:

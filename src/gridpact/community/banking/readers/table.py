@@ -147,6 +147,7 @@ def _read_rows(layout: Layout, name: str, options: ReadOptions) -> Statement:
         tuple(balances),
         (account,) * len(entries),
         {layout.key: format_mapping(layout.mapping)} if layout.key else {},
+        tuple(map(layout.describe, (layout.mapping["date"], *layout.amount_columns))),
     )
 
 

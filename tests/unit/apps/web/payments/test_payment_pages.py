@@ -126,6 +126,13 @@ def test_columns_are_mapped_once_and_can_be_changed(office, june, tmp_path):
     press(office, preview, "Book the statement")
     assert sum_account(june, Account.BANK) == 100
 
+    swapped = choices | {"column-debit": "3", "column-credit": "2"}
+    preview = office.get(send_files(office, STATEMENTS, path).url, params=swapped)
+    codes = set(re.findall(r'data-finding="(\w+)"', preview.text))
+    assert codes == {"columns_read", "columns_changed", "entries_misread"}
+    press(office, preview, "Book the statement")
+    assert sum_account(june, Account.BANK) == 300
+
 
 def test_an_ambiguous_file_gets_a_question_and_a_broken_one_an_error(office, june, tmp_path):
     path = tmp_path / "x.csv"

@@ -33,6 +33,7 @@ from gridpact.community.actions.payments import (
 )
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.banking.readers.mapping import ASK, ColumnQuestionError
+from gridpact.community.findings import Level
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -75,7 +76,7 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         return _render_rejection(request, Form(answers), error)
     draft = plan.preview
     report = draft.preview()
-    booked = [describe_entry(finances, entry) for _, entry in report.changes]
+    booked = [describe_entry(finances, entry) for _, entry in report.changes if entry.is_from_bank]
     unmatched = [describe_entry(finances, question.entry) for question in report.unmatched]
     return render(
         request,
@@ -83,6 +84,7 @@ def preview_statements(request: WebRequest, upload: FromPath[str]) -> Response[A
         names=[path.name for path in paths],
         answers=answers,
         report=report,
+        findings=draft.findings,
         known_count=report.counts[BookingOutcome.KNOWN],
         booked=booked,
         unmatched=unmatched,
@@ -117,7 +119,8 @@ def book_or_preview(request: WebRequest, upload: str, next_path: str) -> Respons
         report = plan.preview.preview()
         # A statement that pays no invoice may be that of another account.
         is_own = any(entry.payment.parts for _, entry in report.changes)
-        if is_own and not any(statement.skipped for statement in report.statements):
+        has_warning = any(item.level is Level.WARNING for item in plan.preview.findings)
+        if is_own and not (has_warning or any(item.skipped for item in report.statements)):
             return _start_booking(request, upload, action, plan.digest, next_path)
     return redirect(request, f"{STATEMENTS}/{upload}")
 

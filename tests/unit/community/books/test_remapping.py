@@ -1,0 +1,66 @@
+"""A corrected mapping of a table's columns takes back the entries that the wrong one stored.
+
+Ben owes 215.47 on invoice 2025-0006, and today is 1 February 2025.
+"""
+
+from tests.unit.community.books.test_inbox_statements import list_new_entries, process
+
+HEADER = "Zqa;Zqb;Zqc (EUR);Zqd (EUR)\n"
+FIRST = "15.01.2025;Rechnung 2025-0006 A;;215,47\n16.01.2025;Porto;2,00;\n"
+SECOND = "17.01.2025;Rechnung 2025-0006 B;;15,47\n"
+SWAPPED = "--column", "4=debit", "--column", "3=credit"
+RIGHT = "--column", "3=debit", "--column", "4=credit"
+
+
+def book(community, rows, *options):
+    """Import a table, and return the values of the findings by their codes."""
+    path = community.folder.parent / "table.csv"
+    path.write_text(HEADER + rows)
+    findings = community.json("bank import", path, *options)["findings"]
+    return {finding["code"]: finding["values"] for finding in findings}
+
+
+def list_valid_entries(community):
+    return [entry for entry in list_new_entries(community) if entry[1] != "void"]
+
+
+def test_each_file_is_corrected_when_it_is_read_again(community):
+    assert "columns_changed" not in book(community, FIRST, *SWAPPED)
+    book(community, SECOND)
+    findings = book(community, FIRST, *RIGHT)
+    # The wrong entry of the second file must not be booked as a return in the meantime.
+    assert list_valid_entries(community) == [
+        (-1547, "undone"),
+        (21547, "booked"),
+        (-200, "unmatched"),
+    ]
+    assert "columns_changed" in findings
+    assert findings["entries_misread"]["entries"] == "E5, E6"
+    read = findings["columns_read"]
+    assert (read["credit"], read["debit"]) == ("4 (Zqd (EUR))", "3 (Zqc (EUR))")
+
+    assert not process(community, a=(HEADER + FIRST + SECOND).encode())["held"]
+    expected = [(21547, "booked"), (-200, "unmatched"), (1547, "unmatched")]
+    assert list_valid_entries(community) == expected
+    assert community.invoices()["2025-0006"]["open_cents"] == 0
+
+    # Under the old mapping, this refund would read like the postage that is stored correctly.
+    assert book(community, "16.01.2025;Porto;;2,00\n").keys() == {"columns_read"}
+    assert list_valid_entries(community) == [*expected, (200, "unmatched")]
+
+
+def test_a_payment_that_was_booked_with_the_wrong_column_is_reversed(community):
+    rows = "15.01.2025;Rechnung 2025-0006;100,00;215,47\n16.01.2025;Spende;2,00;2,00\n"
+    book(community, rows, "--column", "4=amount", "--direction", "in")
+    assert community.invoices()["2025-0006"]["open_cents"] == 0
+    book(community, rows, "--column", "3=amount", "--direction", "in")
+    assert [cents for cents, _ in list_valid_entries(community)] == [200, 10000]
+    assert community.invoices()["2025-0006"]["open_cents"] == 21547
+
+
+def test_the_question_lists_every_column_with_a_value(community, tmp_path):
+    path = tmp_path / "table.csv"
+    path.write_text(HEADER.replace("Zqb", "Z" * 50) + FIRST)
+    lines = community.call("bank import", path).err.splitlines()
+    for parts in (("3", "Zqc", "2,00"), ("4", "Zqd", "215,47")):
+        assert any(all(part in line for part in parts) for line in lines)
