@@ -92,7 +92,7 @@ def use_the_day_before(network):
 
 
 def use_the_final_day(network):
-    """Try to bill the falsified day, and then do what no partner is told of."""
+    """Try to bill the falsified day, and then make the changes that raise no notice."""
     trading.wait_for_certificates(network)
     readings.bill_the_invented_producer(network)
     readings.count_a_real_plant_twice(network)

@@ -1,4 +1,4 @@
-"""A provider that has turned passwords off is told from a wrong password, for IMAP and SMTP."""
+"""IMAP and SMTP errors distinguish disabled password logins from a wrong password."""
 
 from datetime import UTC, datetime
 from imaplib import IMAP4
