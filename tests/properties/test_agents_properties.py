@@ -29,8 +29,8 @@ from gridpact.core.model.assets import (
     Window,
 )
 from gridpact.core.units import UWH_PER_WH
+from gridpact.operations.agents.storage import floors_uwh, step, storage_of
 from gridpact.simulation.agents import HomePlanner, LinearSolver
-from gridpact.simulation.agents.storage import floors_uwh, step, storage_of
 from gridpact.simulation.runner.planned_home import PlannedHome
 
 LENGTH_S = 900

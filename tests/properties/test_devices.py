@@ -12,9 +12,9 @@ from tests.support.device_scenarios import BOILER, CAR, build_scenario
 
 from gridpact.core.model import Slot
 from gridpact.core.model.devices import Emitter, HeatPump, Weather
+from gridpact.operations.agents.slot_costs import SlotMarket
 from gridpact.simulation.agents.building import Building
 from gridpact.simulation.agents.heating import schedule_heating
-from gridpact.simulation.agents.loads import SlotMarket
 from gridpact.simulation.scenario.home_tables import PLANNINGS
 
 

@@ -14,11 +14,11 @@ from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.model import Settlement
 from gridpact.core.model.assets import FlexibleLoad
 from gridpact.core.units import UWH_PER_WH
+from gridpact.operations.agents.slot_costs import SlotMarket, SlotOutlook, Tier, add_outlook
+from gridpact.operations.agents.storage import Storage
+from gridpact.operations.agents.store_schedule import Store, schedule_store
 from gridpact.simulation.agents import local_shares
-from gridpact.simulation.agents.loads import SlotMarket, choose_flexible_wh, disutility_pico
-from gridpact.simulation.agents.local_planner import Store, schedule_store
-from gridpact.simulation.agents.local_prices import SlotOutlook, Tier, add_outlook
-from gridpact.simulation.agents.storage import Storage
+from gridpact.simulation.agents.loads import choose_flexible_wh, disutility_pico
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.population import Population
 from gridpact.simulation.scenario import load_profiles, prices_of
@@ -270,7 +270,7 @@ def test_the_merit_order_adds_up_to_the_cost_and_gives_the_best_flexible_load(se
 @pytest.mark.parametrize("seed", range(20))
 def test_a_store_costs_as_little_as_the_best_of_all_schedules(seed):
     rng = Random(seed)
-    markets = [draw_market(rng) for _ in range(4)]
+    markets = [draw_market(rng).strip_steering() for _ in range(4)]
     surplus_wh = [rng.randint(-4, 4) for _ in markets]
     stored_wh, leftover, wear = rng.randint(0, 4), rng.randint(1, 40), rng.randint(0, 5)
     storage = Storage(2, 2, UWH_PER_WH, 0, 4 * UWH_PER_WH, 1, 1, UWH_PER_WH)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.simulation.agents.storage import Step, step
+from gridpact.operations.agents.storage import Step, step
 
 if TYPE_CHECKING:
     from gridpact.core.model import Slot

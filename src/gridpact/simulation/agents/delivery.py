@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model.assets import HomeSlot, Shortfall
 from gridpact.core.units import PERMILLE, ceil_divide
+from gridpact.operations.agents.storage import Step, missing_cell_wh, step
 from gridpact.simulation.agents.battery_control import BatteryControl
 from gridpact.simulation.agents.command_limits import steer_runs, steer_vehicles
 from gridpact.simulation.agents.loads import slot_limits_wh
-from gridpact.simulation.agents.storage import Step, missing_cell_wh, step
 
 if TYPE_CHECKING:
     from gridpact.core.model import Slot

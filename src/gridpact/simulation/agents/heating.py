@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from gridpact.operations.agents.slot_costs import SlotMarket
     from gridpact.simulation.agents.building import HeatStep
-    from gridpact.simulation.agents.loads import SlotMarket
 
 
 class HeatPlan(NamedTuple):

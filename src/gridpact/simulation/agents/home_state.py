@@ -6,15 +6,15 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
+from gridpact.operations.agents.storage import storage_of, storage_of_vehicle
 from gridpact.simulation.agents.building import Building
-from gridpact.simulation.agents.storage import storage_of, storage_of_vehicle
 
 if TYPE_CHECKING:
     from gridpact.core.model import Slot, SlotRow
     from gridpact.core.model.assets import DeferrableLoad, ElectricVehicle, Home, Stay, Window
+    from gridpact.operations.agents.storage import Storage
     from gridpact.simulation.agents.commands import Commands
     from gridpact.simulation.agents.horizon import Key
-    from gridpact.simulation.agents.storage import Storage
 
 
 @dataclass(slots=True)

@@ -10,13 +10,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import PICO_PER_NANO, UWH_PER_WH, floor_divide
-from gridpact.simulation.agents.storage import Path, floors_uwh, path
+from gridpact.operations.agents.storage import Path, floors_uwh, path
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from gridpact.simulation.agents.loads import SlotMarket
-    from gridpact.simulation.agents.storage import Storage
+    from gridpact.operations.agents.slot_costs import SlotMarket
+    from gridpact.operations.agents.storage import Storage
 
 Key = tuple[str, int]
 """Name of a load or vehicle, and the start time of its window or stay."""

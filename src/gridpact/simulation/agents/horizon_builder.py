@@ -13,27 +13,27 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model.assets import Planning, Window, room_wh, whole_slots
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.operations.agents.slot_costs import SlotMarket
+from gridpact.operations.agents.storage import floors_uwh
 from gridpact.simulation.agents.heating import HeatPlan, schedule_heating
 from gridpact.simulation.agents.horizon import DeferrableLoad, HomeBattery, Horizon, ParkedVehicle
 from gridpact.simulation.agents.loads import (
-    SlotMarket,
     best_run,
     choose_flexible_wh,
     slot_limits_wh,
 )
 from gridpact.simulation.agents.local_prices import build_local_markets, spread_start
-from gridpact.simulation.agents.storage import floors_uwh
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from gridpact.core.model import Slot
     from gridpact.core.model.assets import PlanPrices
+    from gridpact.operations.agents.slot_costs import SlotOutlook
     from gridpact.simulation.agents.home_state import HomeState, VehicleStay
     from gridpact.simulation.agents.horizon import Key
     from gridpact.simulation.agents.import_limits import ImportLimiter
     from gridpact.simulation.agents.loads import Start
-    from gridpact.simulation.agents.local_prices import SlotOutlook
 
 
 class Foresight(NamedTuple):

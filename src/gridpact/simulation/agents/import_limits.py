@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model.grid_terms import DEVICE_MIN_W, list_controllable_w
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR
+from gridpact.operations.agents.storage import floors_uwh, step
 from gridpact.simulation.agents.loads import slot_limits_wh
-from gridpact.simulation.agents.storage import floors_uwh, step
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,46 +7,16 @@ costs the selling price, and the rest costs the buying price. Batteries are not 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.units import PICO_PER_NANO, SECONDS_PER_HOUR, ceil_divide
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Sequence
 
     from gridpact.core.model import Slot
     from gridpact.core.model.assets import FlexibleLoad, Window
-
-
-@dataclass(frozen=True, slots=True)
-class SlotMarket:
-    """A home's prices and export limit in one slot."""
-
-    buy_micro_per_kwh: int
-    sell_micro_per_kwh: int
-    """Selling price, at most the buying price."""
-    export_max_wh: int | None
-    """Export limit; surplus above it is spilled."""
-
-    def exchange_nano(self, net_wh: int) -> int:
-        """Return the cost of a net exchange (positive for export); revenue is negative."""
-        if net_wh < 0:
-            return -net_wh * self.buy_micro_per_kwh
-        if self.export_max_wh is not None and net_wh > self.export_max_wh:
-            net_wh = self.export_max_wh
-        return -net_wh * self.sell_micro_per_kwh
-
-    def steps(self, net_wh: int) -> Iterator[tuple[int, int | None]]:
-        """Yield the merit order for extra load as (price, energy); the last step is unbounded."""
-        if net_wh > 0:
-            exported_wh = net_wh
-            if self.export_max_wh is not None and net_wh > self.export_max_wh:
-                exported_wh = self.export_max_wh
-                yield 0, net_wh - exported_wh
-            if exported_wh:
-                yield self.sell_micro_per_kwh, exported_wh
-        yield self.buy_micro_per_kwh, None
+    from gridpact.operations.agents.slot_costs import SlotMarket
 
 
 def slot_limits_wh(window: Window, power_w: int, slots: Sequence[Slot]) -> list[int]:

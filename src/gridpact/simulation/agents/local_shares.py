@@ -19,10 +19,10 @@ from gridpact.core.model.wall_clock import as_long_as
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.units import PPM, SECONDS_PER_DAY
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.simulation.agents.local_prices import SlotOutlook, Tier
+from gridpact.operations.agents.slot_costs import SlotOutlook, build_tiers
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from gridpact.core.model import Profiles, Scenario, SlotPrices, SlotState
     from gridpact.core.model.assets import Home
@@ -61,6 +61,8 @@ class LocalShares:
         self._offsets = {r: _draw_offsets(scenario, h.participant_id) for r, h in planning.items()}
         self._is_certain = scenario.forecasting is Forecasting.CERTAIN
         self._local_prices: dict[int, int | None] = {}
+        self.fees_micro_per_kwh: IntArray = np.zeros(len(scenario.members), np.int64)
+        """The fee by location that each member expects on its local purchases."""
 
     def record_price(self, index: int, price_micro_per_kwh: int | None) -> None:
         """Record the mean local price of a slot, or None if the slot allows no trade.
@@ -111,8 +113,8 @@ class LocalShares:
                     discounts += [(own_wh + share_wh, saving)]
                 extras = zip(sell_wh[home][number], markups, strict=True)
                 outlooks[row][start_s] = SlotOutlook(
-                    _build_tiers(retail, discounts, len(past)),
-                    _build_tiers(feed_in, extras, len(past)),
+                    build_tiers(retail, discounts, len(past)),
+                    build_tiers(feed_in, extras, len(past)),
                     self._offsets[row][times[number]],
                 )
         return outlooks
@@ -207,21 +209,6 @@ def _share_out(own_wh: IntArray, other_wh: IntArray, rows: list[int], claimants:
     unused_wh = np.maximum(other_sum_wh - other_wh[rows] - own_sum_wh, 0)
     shares_wh: IntArray = filled_wh + unused_wh // claimants
     return shares_wh
-
-
-def _build_tiers(tariff: int, margins: Iterable[tuple[int, int]], days: int) -> tuple[Tier, ...]:
-    """Return the mean price of each further Wh over the past days, as tiers.
-
-    Args:
-        margins: pairs of an energy and of the margin on `tariff` that one day had up to it.
-    """
-    ordered = sorted(pair for pair in margins if all(pair))
-    tiers, reached_wh, margin_sum = [], 0, sum(margin for _, margin in ordered)
-    for share_wh, margin in ordered:
-        if share_wh > reached_wh:
-            tiers.append(Tier(tariff + margin_sum // days, share_wh - reached_wh))
-        reached_wh, margin_sum = share_wh, margin_sum - margin
-    return tuple(tiers)
 
 
 def _draw_offsets(scenario: Scenario, participant_id: str) -> list[int]:

@@ -49,10 +49,10 @@ if TYPE_CHECKING:
     from gridpact.core.model import Slot, SlotRow
     from gridpact.core.model.assets import Home, Shortfall
     from gridpact.core.model.grid_terms import LimitSchedule
+    from gridpact.operations.agents.slot_costs import SlotOutlook
+    from gridpact.operations.agents.storage import Step
     from gridpact.simulation.agents.home_state import HomeState, Run
     from gridpact.simulation.agents.horizon import Horizon, ScheduleOutcome
-    from gridpact.simulation.agents.local_prices import SlotOutlook
-    from gridpact.simulation.agents.storage import Step
 
 
 class HomePlanner:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model import HomeResult
 from gridpact.core.units import UWH_PER_WH
-from gridpact.simulation.agents.storage import Step
+from gridpact.operations.agents.storage import Step
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from gridpact.core.model import Slot, SlotRow
 from gridpact.core.model.assets import FlexibleLoad, Window
+from gridpact.operations.agents.slot_costs import SlotMarket
 from gridpact.simulation.agents.loads import (
-    SlotMarket,
     best_run,
     choose_flexible_wh,
     disutility_pico,

@@ -20,6 +20,8 @@ from hypothesis import strategies as st
 from gridpact.core.errors import InputError
 from gridpact.core.model.assets import Battery, ElectricVehicle
 from gridpact.core.units import UWH_PER_WH
+from gridpact.operations.agents.slot_costs import SlotMarket
+from gridpact.operations.agents.storage import floors_uwh, storage_of, storage_of_vehicle
 from gridpact.simulation.agents import LinearSolver
 from gridpact.simulation.agents.horizon import (
     Choice,
@@ -28,9 +30,7 @@ from gridpact.simulation.agents.horizon import (
     Horizon,
     ParkedVehicle,
 )
-from gridpact.simulation.agents.loads import SlotMarket
 from gridpact.simulation.agents.lp_planner import PlanSolveError
-from gridpact.simulation.agents.storage import floors_uwh, storage_of, storage_of_vehicle
 from gridpact.simulation.agents.strategies import arbitrage, optimise_schedule, self_consumption
 
 SOLVER = LinearSolver()

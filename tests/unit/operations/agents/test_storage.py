@@ -8,7 +8,7 @@ import pytest
 
 from gridpact.core.errors import InvariantError
 from gridpact.core.model.assets import Battery, ElectricVehicle
-from gridpact.simulation.agents.storage import (
+from gridpact.operations.agents.storage import (
     Step,
     Storage,
     floors_uwh,

@@ -1,0 +1,80 @@
+"""The battery controller of simulated and real homes.
+
+A plan rests on a forecast, so it fixes no power. It gives each slot a mode, in which the battery
+reacts to the measured surplus. Ours.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.operations.agents.storage import step
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.operations.agents.storage import Path, Storage
+
+
+class Mode(IntEnum):
+    """The way in which a battery reacts to the meter in one slot."""
+
+    FOLLOW = 0
+    """Store any surplus, and cover any demand."""
+    HOLD = 1
+    """Store any surplus, but discharge no more than planned, which is usually nothing."""
+    CHARGE = 2
+    """Charge at least as planned, from the grid if necessary."""
+    DISCHARGE = 3
+    """Cover any demand, and put the planned export before charging. For that export, the battery
+    discharges no more than planned, so it does not make up for missing sunshine."""
+
+
+def choose_modes(
+    storages: Sequence[Storage], stored_uwh: int, surplus_wh: Sequence[int], planned: Path
+) -> list[Mode]:
+    """Return each slot's mode: `FOLLOW`, unless that would depart from the planned trajectory.
+
+    Args:
+        stored_uwh: drawable energy before the first slot.
+        surplus_wh: forecast net energy without the battery; positive for a surplus.
+    """
+    modes = []
+    for storage, surplus, battery_wh, after_uwh in zip(storages, surplus_wh, *planned, strict=True):
+        following_wh = surplus
+        if battery_wh != surplus:
+            following = step(storage, stored_uwh, surplus)
+            following_wh = following.charged_wh - following.discharged_wh
+        if battery_wh == following_wh:
+            modes.append(Mode.FOLLOW)
+        elif battery_wh < following_wh:
+            modes.append(Mode.DISCHARGE)
+        else:
+            modes.append(Mode.CHARGE if battery_wh > 0 else Mode.HOLD)
+        stored_uwh = after_uwh
+    return modes
+
+
+def compute_setpoints_wh(
+    modes: IntArray, battery_wh: IntArray, net_wh: IntArray, surplus_wh: IntArray
+) -> IntArray:
+    """Return the energy to request of each battery; positive to charge.
+
+    Args:
+        battery_wh: planned energy of the battery; positive to charge.
+        net_wh: planned energy at the meter; positive for export.
+        surplus_wh: measured net energy without the battery.
+
+    >>> planned_wh = np.array([[0, 0, 800, -500], [0, -200, -1000, 300]])
+    >>> compute_setpoints_wh(np.array(list(Mode)), *planned_wh, np.full(4, -100)).tolist()
+    [-100, 0, 800, -400]
+    """
+    if not np.count_nonzero(modes):
+        return surplus_wh
+    exporting_wh = np.maximum(np.minimum(surplus_wh, battery_wh), surplus_wh - net_wh)
+    keeping_wh = np.maximum(surplus_wh, battery_wh)
+    return np.choose(modes, (surplus_wh, keeping_wh, keeping_wh, exporting_wh))
