@@ -18,6 +18,8 @@ community or more time:
   `test_fees_are_explained_for_400_days_and_20_points_once_in_330_days`,
   `test_many_tiny_bills_cannot_add_up_their_rounding` and
   `test_documents_never_stray_from_the_corrected_bills_by_more_than_vat_and_the_limit`.
+- A seller's VAT after an upgrade, in `oversight/test_vat.py`:
+  `test_vat_from_before_the_upgrade_is_estimated_from_the_documents`.
 - Readings without a witness, and prices below a low retail price, in
   `oversight/test_confirmations.py`:
   `test_a_correction_without_a_witness_ends_the_claim_of_a_confirmation` and
@@ -92,7 +94,7 @@ def use_the_day_before(network):
 
 
 def use_the_final_day(network):
-    """Try to bill the falsified day, and then make the changes that raise no notice."""
+    """Try to bill the falsified day, and then make the changes that would disturb it."""
     trading.wait_for_certificates(network)
     readings.bill_the_invented_producer(network)
     readings.count_a_real_plant_twice(network)

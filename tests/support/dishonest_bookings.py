@@ -92,15 +92,23 @@ def take_back_vat_that_was_never_paid(network):
     vat_nano = -network.read_bill(SUN, "corrected").sales_nano * 27 // 100
     assert vat_nano > 5 * CENT
     assert office.issue((SUN, vat_nano, "corrected")) == [OK]
-    assert sum_counted_nano(network, SUN) == 0
+    # All but the rounding is a manual row.
+    assert sum_counted_nano(network, SUN) == vat_nano - 5 * CENT
+    # The ledger does not know that Sun charges no VAT, so higher sales may still get 27 %.
+    raised = build_membership(SUN, before, replace(lowered, percent=50), after)
+    office.require(raised, build_billing(network.held_day, "raised"))
+    assert office.issue((SUN, -vat_nano, "raised")) == [OK]
+    assert sum_counted_nano(network, SUN) == vat_nano - 5 * CENT
     office.require(build_membership(SUN, term))
     network.require_no_notice_of_recent_days()
 
 
 def book_up_to_the_limit(network):
     """Manual rows raise no notice up to 50 for a member, and up to 250 for all members."""
-    office, others = network.office, (*VOTERS[1:], "hydro", SUN)
-    assert office.issue((VICTIM, 50 * UNIT), *((name, 49 * UNIT) for name in others)) == [OK] * 5
+    office, others = network.office, (*VOTERS[1:], "hydro")
+    rest = SUN, 49 * UNIT - sum_counted_nano(network, SUN)
+    rows = (VICTIM, 50 * UNIT), *((name, 49 * UNIT) for name in others), rest
+    assert office.issue(*rows) == [OK] * 5
     network.require_notices()
     charges = (VICTIM, CENT), (BEN, 4 * UNIT), (VICTIM, 200 * UNIT - CENT), (VICTIM, 1)
     assert office.issue(*charges[:2]) == [OK, OK]
@@ -121,6 +129,7 @@ def charge_fees_and_cancel_them(network):
     # 20 points at 12.50 reach the maximum of 250 a month. A second table needs a vote.
     verdicts = office.attempt(declare(12_500_001), declare(12_500_000), declare(1))
     assert verdicts == [PROPOSAL_REQUIRED, OK, PROPOSAL_REQUIRED]
+    network.require_notices((NoticeKind.FIRST_FEES, ""))
     # Points count although their membership has not begun.
     span = date(2030, 1, 1), date(2031, 1, 1)
     terms = (build_term(f"point-spare{number}", *span) for number in range(25))
@@ -152,3 +161,4 @@ def leave_a_producer_unpaid(network):
     issued = Issued(number, [Charge("Community-owned", -credit_nano)], [])
     office.require((Kind.ISSUE_DOCUMENTS, IssueDocuments(MARKET, SUN, PERIOD, number, 0), issued))
     assert [network.read_bill(name, PERIOD) for name in (ADA, BEN)] == others
+    network.require_notices((NoticeKind.UNDOCUMENTED_BILL, SUN))

@@ -8,7 +8,7 @@ from tests.support.witnessed_network import ADA, BEN, HIGHEST_MICRO, OK, RETAIL_
 
 from gridpact.community.governance.allowance_terms import DEFAULT_TERMS
 from gridpact.community.office import MARKET
-from gridpact.core.model import Side, SlotContracts, SlotState, Verdict
+from gridpact.core.model import Side, Verdict
 from gridpact.core.model.certificates import Holding
 from gridpact.ledger.accounts.key_suspension import SuspendKey
 from gridpact.ledger.accounts.member_keys import RequestKey
@@ -22,11 +22,11 @@ from gridpact.ledger.days.types import SetMemberKey
 from gridpact.ledger.goods.books import turnover_key
 from gridpact.ledger.goods.types import GoodsOrderPayload, MatchGoods, PlaceGoodsOrder, Turnover
 from gridpact.ledger.grid.handlers import DeclareGridRules, LimitsPayload, PublishLimits
+from gridpact.ledger.oversight.types import NoticeKind
 from gridpact.ledger.policy.office import NO_POLICY, PolicyChanges, ProposePolicy
 from gridpact.ledger.rules.device_limits import Rating, SetRating
 from gridpact.ledger.rules.elections import ELECTION, Election, get_weights
 from gridpact.ledger.rules.grid_limits import GridRules
-from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.transactions import (
     Ballot,
     CastBallot,
@@ -109,21 +109,10 @@ def set_grid_limits(network):
 
 
 def curtail_trades(network):
-    """Curtail all of Sun's sales in a slot, without a grid. The bills keep their energy."""
-    office = network.office
-    # A slot can be curtailed only until it is delivered. After a miss, a later one is tried.
-    for closed_s in network.follow_gates():
-        start_s = closed_s - HOUR_S
-        stored = office.read(position_key("contracts", SUN, MARKET, start_s), SlotContracts)
-        if stored is None or not stored.contracts:
-            continue
-        cuts = [CurtailedTrade(item.trade, item.energy_wh, "no-line") for item in stored.contracts]
-        request = Kind.CURTAILMENT, Curtail(MARKET, start_s, 0), CurtailmentPayload(cuts)
-        if (verdicts := office.attempt(request)) != [Verdict.NOT_CLEARED]:
-            break
-    slot = office.read(slot_key(MARKET, start_s), SlotState)
-    assert (verdicts, slot.curtailed_wh) == ([OK], slot.traded_wh)
-    network.require_notices()
+    """The sender is checked first, so the verdict depends on neither the slot nor its trades."""
+    cuts = CurtailmentPayload([CurtailedTrade(0, 1, "no-line")])
+    request = Kind.CURTAILMENT, Curtail(MARKET, network.read_closed_s() - HOUR_S, 0), cuts
+    assert network.office.attempt(request) == [Verdict.ROLE_MISSING]
 
 
 def stop_a_plant_s_offers(network):
@@ -131,6 +120,7 @@ def stop_a_plant_s_offers(network):
     # In sunny slots, Sun's agent has ordered before the change.
     verdict = attempt_order(network, SUN, Side.OFFER, HIGHEST_MICRO, Verdict.TOO_MANY_ORDERS)
     assert verdict == Verdict.BEYOND_DEVICES
+    network.require_notices((NoticeKind.LOWERED_POWER, SUN))
 
 
 def outvote_the_members(network):

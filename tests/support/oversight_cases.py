@@ -23,6 +23,7 @@ from gridpact.core.model import AccountMode, Role
 from gridpact.ledger.days.checks import MemberCheck, PointDifference, Reason, read_check
 from gridpact.ledger.days.derived_readings import list_meter_days
 from gridpact.ledger.governance.types import NO_CHANGES, list_proposals
+from gridpact.ledger.limits.types import SeriesRecord
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.oversight.types import (
     AcknowledgeNotices,
@@ -83,6 +84,7 @@ OVERSIGHT_VALUES = (
     Provenance([DayProvenance(DAY, [WITNESS], [TOWN])]),
     Notices(3, [Notice(3, NoticeKind.MANUAL_ROWS, "ann", 9, "", 70, [BANK])], 5, [(9, 70)]),
     NewPoints(["ann.point"]),
+    SeriesRecord(70, 1),
     VAT,
     OversightProposals([OversightProposal(1, EVERYTHING, [VAT])]),
 )

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
 
 from gridpact.community.governance.oversight_texts import describe_vat
-from gridpact.core.text.translation import Message, Money
+from gridpact.community.governance.policy_texts import describe_fees
+from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.ledger.oversight.types import Notice, NoticeKind, list_notices
+from gridpact.ledger.policy.office import get_fees
 from gridpact.ledger.policy.oversight import get_vat
 
 if TYPE_CHECKING:
@@ -88,4 +90,22 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
             return Message(
                 "The office has recorded the first VAT status without a vote. It is now {statuses}",
                 statuses=describe_vat(table) if table else "-",
+            )
+        case NoticeKind.FIRST_FEES:
+            fees = describe_fees(get_fees(view), view.genesis.currency)
+            return Message(
+                "The office has recorded the first fees without a vote. They are now {fees}",
+                fees=join_messages("; ", *fees) if fees else "-",
+            )
+        case NoticeKind.UNDOCUMENTED_BILL:
+            return Message(
+                "A bill of {amount} for {member} was closed without a document, as for a "
+                "community-owned plant. Further such bills in a row raise no notice",
+                amount=Money(notice.amount_nano, view.genesis.currency),
+                member=member,
+            )
+        case NoticeKind.LOWERED_POWER:
+            return Message(
+                "The registered power of {member} was restricted, which limits its offers",
+                member=member,
             )

@@ -66,7 +66,7 @@ class PolicySummary:
 
     def describe(self) -> list[Message]:
         """Return one line for each fee, and for each other decision."""
-        lines = [_describe_fee(fee, self.currency) for fee in self.fees.fees] if self.fees else []
+        lines = describe_fees(self.fees, self.currency)
         no_fees = (
             Message("No fees are charged") if self.fees else Message("No fees are recorded yet")
         )
@@ -141,6 +141,11 @@ def describe_policy_changes(proposal: PolicyProposal, currency: str) -> Iterator
         )
     for deputy in old.deputy if proposal.changes.removes_deputy else ():
         yield Message("Remove the deputy {name}", name=deputy.name)
+
+
+def describe_fees(table: FeeTable | None, currency: str) -> list[Message]:
+    """Describe each fee of a table."""
+    return [_describe_fee(fee, currency) for fee in table.fees] if table else []
 
 
 def describe_fee_changes(old: FeeTable | None, new: FeeTable, currency: str) -> Iterator[Message]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from gridpact.core.errors import invariant
 from gridpact.core.model import Role
 from gridpact.ledger.accounts import account_closure, money, registry
@@ -30,7 +32,7 @@ from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS, GOVERNANCE_LEA
 from gridpact.ledger.grid.handlers import GRID_KINDS, GRID_LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
-from gridpact.ledger.oversight import confirmations
+from gridpact.ledger.oversight import confirmations, power
 from gridpact.ledger.oversight.transactions import OVERSIGHT_KINDS, OVERSIGHT_LEAVES
 from gridpact.ledger.rules import (
     cancellation,
@@ -83,14 +85,14 @@ CORE_KINDS: dict[int, KindRule] = {
     Kind.UNIT_LIMITS: KindRule(
         Role.OPERATOR,
         device_limits.set_unit_limits,
-        effect=device_limits.apply_unit_limits,
+        effect=power.apply_unit_limits_and_notify,
         rank=185,  # after contracts, which were signed under the limits known at the time
         since=device_limits.UNIT_LIMITS_SINCE,
     ),
     Kind.RATING: KindRule(
         Role.OPERATOR,
         device_limits.set_rating,
-        effect=device_limits.apply_rating,
+        effect=power.apply_rating_and_notify,
         rank=186,
         since=device_limits.RATING_SINCE,
     ),
@@ -222,8 +224,11 @@ GOODS: dict[str, Register] = {
 }
 """Registries whose instruments trade on the shared order book, by name."""
 
+# The certificates lie in a layer below the notices, so the two are joined here.
+_DEVICE = replace(CERTIFICATE_KINDS[Kind.REGISTER_DEVICE], effect=power.apply_device_and_notify)
+
 REGISTER_KINDS = (
-    CERTIFICATE_KINDS,
+    {**CERTIFICATE_KINDS, Kind.REGISTER_DEVICE: _DEVICE},
     ALLOWANCE_KINDS,
     book_kinds(GOODS),
     ANCHORING_KINDS,

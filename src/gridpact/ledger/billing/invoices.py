@@ -14,7 +14,8 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import account_key
 from gridpact.ledger.limits.check import begin_check
-from gridpact.ledger.oversight.notices import note_manual_rows
+from gridpact.ledger.oversight.notices import NoticeBoard, note_manual_rows
+from gridpact.ledger.oversight.types import NoticeKind
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.postings import SlotPostings
@@ -78,6 +79,9 @@ def apply_documents(claimed: DeferredContext, body: IssueDocuments, payload: Iss
     if check:
         check.store(draft)
         note_manual_rows(claimed, body.market, check.manual_rows)
+        for member, size_nano in check.undocumented_nano.items():
+            board = NoticeBoard(claimed, body.market)
+            board.add(NoticeKind.UNDOCUMENTED_BILL, member, amount_nano=size_nano)
     draft.put(issued_key(body.participant, body.period), payload)
     draft.put(key, DocumentCount(count.issued + len(payload.documents)))
     return Verdict.ACCEPTED

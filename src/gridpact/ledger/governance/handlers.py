@@ -56,6 +56,8 @@ from gridpact.ledger.governance.validation import (
     find_obstacle,
 )
 from gridpact.ledger.kernel import Draft, Privacy, owner_of
+from gridpact.ledger.oversight.notices import NoticeBoard, has_oversight
+from gridpact.ledger.oversight.types import NoticeKind
 from gridpact.ledger.policy.office import (
     POLICY,
     POLICY_PROPOSALS,
@@ -178,7 +180,7 @@ def propose_oversight(call: Call, body: ProposeOversight, _: None) -> Verdict:
 
 
 def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
-    """Record a new community's first fees without a vote.
+    """Record a new community's first fees without a vote; from rules 8, with a notice.
 
     Rejections: PROPOSAL_REQUIRED, also for a validator's duty key, and FEES_WRONG.
     """
@@ -190,6 +192,9 @@ def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
     changes = PolicyChanges(OfficePolicy([body.table], [], []), 0, [])
     # This takes no proposal's number, because scripts count on the first proposal being number 1.
     draft.put(POLICY, change_policy(get_policy(draft), changes))
+    has_fees = any(rate.amount_micro for fee in body.table.fees for rate in fee.rates)
+    if has_fees and has_oversight(call.rules, draft):
+        NoticeBoard(call, call.rules.genesis.markets[0].market).add(NoticeKind.FIRST_FEES, "")
     return Verdict.ACCEPTED
 
 

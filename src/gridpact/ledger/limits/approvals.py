@@ -9,12 +9,14 @@ from gridpact.core.units import INT64_MAX
 from gridpact.ledger.kernel import Privacy, account_key
 from gridpact.ledger.limits.types import (
     APPROVAL_S,
+    SERIES,
     ApprovalRequest,
     ApprovalRequests,
     BookingHistory,
     DecideApproval,
     RequestApproval,
     RequestedBooking,
+    SeriesRecord,
     get_requests,
     requests_key,
 )
@@ -112,5 +114,6 @@ LIMIT_KINDS: dict[int, KindRule] = {
 }
 LIMIT_LEAVES = (
     Leaf("bookings", BookingHistory, Privacy.OWNED),
+    Leaf(SERIES, SeriesRecord, Privacy.OWNED),
     Leaf("approvals", ApprovalRequests, Privacy.OWNED),
 )

@@ -25,7 +25,8 @@ from gridpact.ledger.limits.explanation import (
     explain_transfer,
     is_same_day,
 )
-from gridpact.ledger.limits.tally import VAT_MAX_PERMILLE, add_vat, find_implausible
+from gridpact.ledger.limits.seller_vat import estimate_earlier_vat
+from gridpact.ledger.limits.tally import VAT_MAX_PERMILLE, add_vat, find_implausible, list_sums
 from gridpact.ledger.limits.types import (
     OPENING_BALANCE,
     PERIOD_S,
@@ -36,9 +37,11 @@ from gridpact.ledger.limits.types import (
     ManualBooking,
     Purpose,
     RequestedBooking,
+    SeriesRecord,
     get_requests,
     history_key,
     requests_key,
+    series_key,
 )
 from gridpact.ledger.policy.office import (
     FEE_POINTS_MAX,
@@ -112,6 +115,9 @@ class LimitCheck:
         self._list_issued, self._margin_s = list_issued, margin_s
         self._histories: dict[str, BookingHistory] = {}
         self._requests: dict[str, ApprovalRequests] = {}
+        self._series: dict[str, SeriesRecord] = {}
+        self.undocumented_nano: dict[str, int] = {}
+        """The size of each member's first staged bill without a document, under rules 8."""
         self.manual_rows: dict[str, ManualRows] = {}
         """The manual rows on the staged documents, by member."""
 
@@ -132,7 +138,19 @@ class LimitCheck:
         """Stage the documents that close a bill, given their totals in the member's favour."""
         fees = NO_FEES if seller else self._compute_fee_room(member)
         history = self._get_history(member)
-        result = explain_documents(history, bill, totals, seller, fees, self.time_s)
+        series = self._get_series(member, seller, history)
+        vat_nano = series.seller_vat_nano if series else None
+        result = explain_documents(
+            history, bill, totals, seller, fees, self.time_s, received_vat_nano=vat_nano
+        )
+        if series:
+            size_nano = sum(map(abs, list_sums(bill)))
+            is_undocumented = not totals and bool(size_nano or series.is_undocumented)
+            # A community-owned plant never gets a document, so only its first bill is reported.
+            if is_undocumented and not series.is_undocumented:
+                self.undocumented_nano[member] = size_nano
+            vat_nano = series.seller_vat_nano + result.seller_vat_nano
+            self._series[series_key(member, seller)] = SeriesRecord(vat_nano, int(is_undocumented))
         has_contract_fees = any(market.mechanism == "bilateral" for market in self.genesis.markets)
         credit_nano, debit_nano = find_implausible(
             history.tally, bill, has_contract_fees=has_contract_fees
@@ -157,11 +175,24 @@ class LimitCheck:
             draft.put(history_key(member), history)
         for member, requests in self._requests.items():
             draft.put(requests_key(member), requests)
+        for key, series in self._series.items():
+            draft.put(key, series)
 
     def require_range(self) -> None:
         """Raise AmountOverflowError if `store` would, so that a rejection precedes all writes."""
-        for history in self._histories.values():
-            check_range(history)
+        for value in (*self._histories.values(), *self._series.values()):
+            check_range(value)
+
+    def _has_rules_8(self) -> bool:
+        raised = self.state.get(RULES, RulesInForce)
+        return (self.genesis.app_version if raised is None else raised.version) >= OVERSIGHT_SINCE
+
+    def _get_series(self, member: str, seller: str, history: BookingHistory) -> SeriesRecord | None:
+        if not self._has_rules_8():
+            return None
+        key = series_key(member, seller)
+        stored = self._series.get(key) or self.state.get(key, SeriesRecord)
+        return stored or SeriesRecord(estimate_earlier_vat(history, seller), 0)
 
     def _get_history(self, member: str) -> BookingHistory:
         history = self._histories.get(member) or self.state.get(history_key(member), BookingHistory)
@@ -239,8 +270,7 @@ class LimitCheck:
         points = min(max(1, len(names)), FEE_POINTS_MAX)
         days = date.fromordinal(first_day), date.fromordinal(last_day)
         bound, permille = compute_fee_bound(get_fees(self.state), *days, points), VAT_MAX_PERMILLE
-        raised = self.state.get(RULES, RulesInForce)
-        if (self.genesis.app_version if raised is None else raised.version) >= OVERSIGHT_SINCE:
+        if self._has_rules_8():
             permille = min(permille, find_vat_permille(get_vat(self.state), days[1]))
         recurring_nano, one_off_nano = (add_vat(1000 * micro, permille) for micro in bound)
         return FeeRoom(recurring_nano, one_off_nano, permille)

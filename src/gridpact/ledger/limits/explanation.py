@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from gridpact.core.model import Bill
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import Issued
+from gridpact.ledger.limits.seller_vat import compute_vat_bounds, get_seller_sign
 from gridpact.ledger.limits.tally import (
     VAT_MAX_PERMILLE,
     add_to_tally,
@@ -54,6 +55,8 @@ class Explanation(NamedTuple):
     debit_nano: int = 0
     items: Sequence[Item] = ()
     """The items that documents have added to the history."""
+    seller_vat_nano: int = 0
+    """VAT that documents have paid the seller; negative if they have taken it back."""
 
 
 def begin_history(earlier: Iterable[tuple[str, Issued]], time_s: int) -> BookingHistory:
@@ -124,14 +127,19 @@ def explain_documents(
     seller: str,
     fees: FeeRoom,
     time_s: int,
+    *,
+    received_vat_nano: int | None,
 ) -> Explanation:
     """Compare the totals of documents with the bill that they close, and with all earlier ones.
 
     VAT and rounding on the bills, documents that were cancelled, and agreed fees explain a
     difference, in this order.
+
+    Args:
+        received_vat_nano: the seller's VAT so far; None before rules 8, which do not record it.
     """
     tally, rounding_nano = take_rounding(history.tally, bill, time_s)
-    history, credit_nano, debit_nano, items = _compare(
+    history, credit_nano, debit_nano, items, vat_nano = _compare(
         history,
         bill,
         totals,
@@ -139,6 +147,7 @@ def explain_documents(
         time_s,
         rounding_nano=rounding_nano,
         vat_permille=fees.vat_permille,
+        received_vat_nano=received_vat_nano,
     )
     tally, over_nano, under_nano = add_to_tally(
         tally, bill, sum(totals), credit_nano + rounding_nano, debit_nano + rounding_nano
@@ -146,7 +155,7 @@ def explain_documents(
     # A fee that passed as VAT shows again once the energy is refunded, so fees explain both parts.
     debit_nano += under_nano
     history, fees_nano = _charge_fees(replace(history, tally=tally), debit_nano, fees, time_s)
-    return Explanation(history, credit_nano + over_nano, debit_nano - fees_nano, items)
+    return Explanation(history, credit_nano + over_nano, debit_nano - fees_nano, items, vat_nano)
 
 
 def _compare(
@@ -158,26 +167,39 @@ def _compare(
     *,
     rounding_nano: int,
     vat_permille: int,
+    received_vat_nano: int | None,
 ) -> Explanation:
     """Return the part of documents that neither their own bill nor cancellations explain."""
     if bill is None and len(totals) == 1 and (after := _cancel(history, -totals[0], seller)):
         return Explanation(after)
     debits_nano, credits_nano = split_sums(list_sums(bill))
     gross_nano = {1: add_vat(credits_nano), -1: add_vat_to_debits(bill, vat_permille)}
+    to_seller = get_seller_sign(seller)
+    reclaimable_nano, payable_nano = compute_vat_bounds(bill, seller)
+    if received_vat_nano is not None and received_vat_nano < reclaimable_nano:
+        gross_nano[-to_seller] -= reclaimable_nano - received_vat_nano
+        reclaimable_nano = received_vat_nano
     if not totals:  # Its lines go to another period's documents, like those of a cancelled one.
         debit_nano, credit_nano = gross_nano[-1], gross_nano[1]
         moved = [
             Item(time_s, seller, 0, -debit_nano, debit_nano, 0),
             Item(time_s, seller, 0, credit_nano, 0, credit_nano),
         ]
-        return Explanation(replace(history, items=[*history.items, *moved]), items=moved)
+        history = replace(history, items=[*history.items, *moved])
+        return Explanation(history, items=moved, seller_vat_nano=-reclaimable_nano)
     charged_nano = sum(totals) - (credits_nano - debits_nano)
-    unexplained, rebilled = {}, {}
+    unexplained, rebilled, vat_nano = {}, {}, 0
     for sign, billed_nano in ((1, credits_nano), (-1, debits_nano)):
         # Each side is checked on its own, or a huge invoice and credit note could cancel out.
         side_nano = sum(sign * total for total in totals if sign * total > 0)
         extra_nano = max(side_nano - billed_nano, sign * charged_nano)
-        extra_nano = max(0, extra_nano - (gross_nano[sign] - billed_nano) - rounding_nano)
+        room_nano = gross_nano[sign] - billed_nano
+        if sign == to_seller:
+            vat_nano += min(payable_nano, max(0, extra_nano))
+        else:  # The VAT on the bill's other amounts explains the difference first.
+            other_vat_nano = room_nano - reclaimable_nano
+            vat_nano -= min(reclaimable_nano, max(0, extra_nano - other_vat_nano))
+        extra_nano = max(0, extra_nano - room_nano - rounding_nano)
         history, rebilled[sign] = _bill_again(history, sign, extra_nano, seller)
         unexplained[sign] = extra_nano - rebilled[sign]
     items = []
@@ -190,7 +212,9 @@ def _compare(
         rooms = (0, new_nano) if sign > 0 else (new_nano, 0)
         items.append(Item(time_s, seller, total, 0, *rooms))
     history = replace(history, items=[*history.items, *items])
-    return Explanation(history, unexplained[1], unexplained[-1], items)
+    # VAT that is paid late, after a corrected VAT status, looks like a manual row.
+    vat_nano += unexplained[to_seller]
+    return Explanation(history, unexplained[1], unexplained[-1], items, vat_nano)
 
 
 def _cancel(history: BookingHistory, total_nano: int, seller: str) -> BookingHistory | None:

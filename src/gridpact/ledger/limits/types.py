@@ -11,6 +11,7 @@ from gridpact.core.codec import Int64, Name, Natural, PositiveQuantity, Wire
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.terms import StateReader
 
+SERIES = "series"
 PERIOD_S = 30 * SECONDS_PER_DAY
 """Length of the sliding window of block time within which bookings count against the limit."""
 APPROVAL_S = 14 * SECONDS_PER_DAY
@@ -123,6 +124,20 @@ class BookingHistory(Wire, frozen=True):
     one_off_nano: Natural
     """Sum of all one-off fees that were ever charged, with VAT."""
     tally: Tally
+
+
+class SeriesRecord(Wire, frozen=True):
+    """The facts that rules 8 keep about a member's documents from one issuer."""
+
+    seller_vat_nano: Natural
+    """VAT that the seller has received on them, less what corrections have taken back."""
+    is_undocumented: Annotated[int, Meta(ge=0, le=1)]
+    """Whether a bill with amounts was closed without a document since the last document."""
+
+
+def series_key(member: str, seller: str) -> str:
+    """Return the key of a member's `SeriesRecord`; the community is the empty seller."""
+    return f"{SERIES}/{member}/{seller}" if seller else f"{SERIES}/{member}"
 
 
 def history_key(member: str) -> str:

@@ -156,9 +156,7 @@ def apply_membership_and_notify(
     notices += [item for item in list_notices(earlier, market) if (item.kind, item.member) == own]
     if (notices := sorted(notices, key=lambda item: item.number)) != board.value.notices:
         board.store(replace(board.value, notices=notices))
-    # Days are counted in UTC here, so yesterday may still be the community's today.
-    past_s = (floor_divide(claimed.time_s, SECONDS_PER_DAY) - 1) * SECONDS_PER_DAY
-    if changed_s < past_s:
+    if changed_s < _find_past_s(claimed.time_s):
         board.add(*own, _format_day(floor_divide(changed_s, SECONDS_PER_DAY)))
     return verdict
 
@@ -175,6 +173,21 @@ def _list_days(first_s: int, now_s: int) -> Iterator[str]:
 
 def _list_points(membership: Membership) -> set[str]:
     return {term.meter for term in membership.participations}
+
+
+def may_be_producer(state: StateReader, market: str, member: str, time_s: int) -> bool:
+    """Return whether a member still has a metering point that is neither new nor a consumer."""
+    membership = state.get(membership_key(member, market), Membership) or _NO_MEMBERSHIP
+    new = state.get(new_points_key(member), NewPoints) or NewPoints([])
+    # A later end could be entered and undone without a notice.
+    terms = (term for term in membership.participations if term.until_s >= _find_past_s(time_s))
+    return any(term.meter not in new.points for term in terms)
+
+
+def _find_past_s(time_s: int) -> int:
+    """Return the time before which the change of a membership is backdated."""
+    # Days are counted in UTC here, so yesterday may still be the community's today.
+    return (floor_divide(time_s, SECONDS_PER_DAY) - 1) * SECONDS_PER_DAY
 
 
 def _find_first_change_s(before: Membership, after: Membership) -> int:

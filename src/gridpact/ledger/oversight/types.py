@@ -78,6 +78,9 @@ class NoticeKind(IntEnum):
     BACKDATED_MEMBERSHIP = 2
     MANUAL_ROWS = 3
     FIRST_VAT = 4
+    FIRST_FEES = 5
+    UNDOCUMENTED_BILL = 6
+    LOWERED_POWER = 7
 
 
 class Notice(Wire, frozen=True):
@@ -91,7 +94,7 @@ class Notice(Wire, frozen=True):
     day: str
     """The first day with feed-in, or the first day that has changed; empty for other kinds."""
     amount_nano: Int64
-    """The size of the manual rows, without a sign."""
+    """The size of the manual rows or of the bill, without a sign."""
     acknowledged_by: list[Name]
 
 

@@ -29,6 +29,7 @@ _CHAIN_NAMESPACES = frozenset(
         *("agreed-vat", "oversight-proposals"),
         "retired-keys",
         "bookings",
+        "series",
         "approvals",
         "erasure",
         "endorsement",

@@ -11,7 +11,7 @@ from gridpact.ledger.days.types import GRID_PRICES, GRID_PRICES_SINCE
 from gridpact.ledger.kernel import Document, Entry, Privacy
 from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
-from gridpact.ledger.limits.types import history_key, requests_key
+from gridpact.ledger.limits.types import SERIES, history_key, requests_key
 from gridpact.ledger.oversight.types import new_points_key, notices_key
 from gridpact.ledger.rules.interfaces import Call, KindRule, rules_version
 from gridpact.ledger.rules.keys import CLOCK, Leaf
@@ -71,7 +71,8 @@ def freeze(call: Call, body: Freeze, _: None) -> Verdict:
         if key != CLOCK and key.partition("/")[0] not in PARTIES:
             draft.delete(key)
     # A successor takes no approvals or histories from here, and these entries are personal too.
-    personal = history_key(""), requests_key(""), f"{CHECK}/", new_points_key(""), notices_key("")
+    limits = history_key(""), requests_key(""), f"{SERIES}/"
+    personal = *limits, f"{CHECK}/", new_points_key(""), notices_key("")
     for key in sorted(key for key in entries if key.startswith(personal)):
         draft.delete(key)
     draft.put(HANDOVER, Handover(root))

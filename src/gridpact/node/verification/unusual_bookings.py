@@ -68,7 +68,7 @@ class _State:
 
     def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
         # Today's rules would hold the past to a VAT status that nobody had to record then.
-        is_built = key.partition("/")[0] in ("bookings", "approvals", RULES)
+        is_built = key.partition("/")[0] in ("bookings", "series", "approvals", RULES)
         encoded = None if is_built else self.store.encoded_value(key)
         return None if encoded is None else decode(wire_type, encoded)
 

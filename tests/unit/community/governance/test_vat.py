@@ -120,4 +120,5 @@ def test_ordinary_months_leave_nothing_unexplained(traded, tmp_path, status, not
     assert rates == {200}
     histories = office.entries.select("bookings", BookingHistory).values()
     assert [history.manual for history in histories] == [[]] * 4
-    assert [notice.kind for notice in list_notices(office.view, MARKET)] == notices
+    kinds = sorted(notice.kind for notice in list_notices(office.view, MARKET))
+    assert kinds == [*notices, NoticeKind.FIRST_FEES]

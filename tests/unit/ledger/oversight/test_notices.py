@@ -2,6 +2,7 @@
 
 import pytest
 from msgspec.structs import replace
+from tests.support.certificate_harness import GRANULAR, ROOF
 from tests.support.governance import adopt, changes
 from tests.support.ledger_harness import DAY, MARKET, OPERATOR, SLOT, UNIT
 from tests.support.oversight_cases import (
@@ -17,7 +18,8 @@ from tests.support.oversight_cases import (
 from tests.support.real_market import PERIOD
 from tests.support.timetables import TERMS
 
-from gridpact.core.model import Verdict
+from gridpact.core.model import Bill, Role, Verdict
+from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
 from gridpact.ledger.days.types import (
     Charge,
     DocumentCount,
@@ -32,10 +34,14 @@ from gridpact.ledger.days.types import (
     count_key,
     midnight_s,
 )
+from gridpact.ledger.governance.types import RoleChange
 from gridpact.ledger.limits.types import PERIOD_S
 from gridpact.ledger.oversight.notices import FIRST_TABLE_S
 from gridpact.ledger.oversight.types import NoticeKind, new_points_key, notices_key
+from gridpact.ledger.policy.office import DeclareFees, FeeBasis, FeeRate, FeeTable, MemberFee
 from gridpact.ledger.policy.oversight import DeclareVat
+from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
 
 OK = Verdict.ACCEPTED
@@ -200,6 +206,74 @@ def test_small_manual_rows_of_many_members_add_up_for_thirty_days(later_s, membe
     assert [notice.member for notice in bench.list_notices()] == members
 
 
+def close_without_document(bench, period, energy_wh):
+    """Bill a new version of a day's readings, and return Sun's amount that nobody pays."""
+    day = "2023-11-13"
+    bench.import_file({"ann": [-energy_wh] * 4, "sun": [energy_wh] * 4}, day=day)
+    assert bench.apply(Kind.SETTLE_DAY, SettleDay(MARKET, day, period, 10**5, 10**5, 0, 0)) == OK
+    bill = bench.view.get(bill_key("sun", period), Bill)
+    amount_nano = bill.total_nano if bill else 0
+    number = (bench.view.get(count_key(MARKET), DocumentCount) or DocumentCount(0)).issued + 1
+    body = IssueDocuments(MARKET, "sun", period, number, 0)
+    issued = Issued(number, [Charge("own", -amount_nano)], [])
+    assert bench.apply(Kind.ISSUE_DOCUMENTS, body, issued) == OK
+    return amount_nano
+
+
+def test_the_first_of_several_bills_without_a_document_is_reported(bench):
+    close_without_document(bench, "empty", 0)
+    assert summarize(bench) == []
+    amount_nano = close_without_document(bench, "first", 100)
+    assert [notice.amount_nano for notice in bench.list_notices()] == [amount_nano]
+    bench.accept(bench.acknowledge(1))
+    close_without_document(bench, "unchanged", 100)
+    close_without_document(bench, "second", 200)
+    assert summarize(bench) == []
+    charge(bench, "sun", 1)
+    close_without_document(bench, "third", 300)
+    assert summarize(bench) == [(NoticeKind.UNDOCUMENTED_BILL, "sun", "")]
+
+
+def rate(bench, member, power_w):
+    assert bench.apply(Kind.RATING, SetRating(member, 0), Rating(power_w, 0, power_w)) == OK
+
+
+@pytest.mark.parametrize(
+    ("before_w", "after_w", "count"), [(9, 8, 1), (None, 0, 1), (9, 9, 0), (9, 10, 0), (9, None, 0)]
+)
+def test_a_lower_rating_is_reported_after_the_first_member_table(before_w, after_w, count):
+    bench = WitnessBench()
+    rate(bench, "sun", before_w)
+    bench.import_file(FILE)
+    rate(bench, "sun", after_w)
+    assert summarize(bench) == [(NoticeKind.LOWERED_POWER, "sun", "")] * count
+
+
+def test_a_device_that_limits_a_producer_without_a_rating_is_reported(bench):
+    adopt(bench, changes(roles=[RoleChange(OPERATOR, int(Role.ISSUER), 1)]), bench.now_s)
+    assert bench.apply(Kind.OPEN_ZONE, OpenZone(MARKET, ROOF.zone, OPERATOR, GRANULAR, 0)) == OK
+    bench.apply(Kind.REGISTER_DEVICE, RegisterDevice("roof", "sun", 0), DevicePayload(ROOF))
+    assert summarize(bench) == [(NoticeKind.LOWERED_POWER, "sun", "")]
+
+
+def test_a_higher_minimum_is_reported_but_not_a_new_member_s_rating():
+    bench = WitnessBench()
+    rate(bench, "sun", 9000)
+    bench.import_file(FILE)
+    bench.admit("bob", since=DAY)
+    rate(bench, "bob", 0)
+    bench.apply(Kind.UNIT_LIMITS, SetUnitLimits("sun", 0), UnitLimits(9000, 9000, 0, 0, 1000))
+    assert summarize(bench) == [(NoticeKind.LOWERED_POWER, "sun", "")]
+
+
+@pytest.mark.parametrize(("rules", "fee_micro", "count"), [(8, 1, 1), (8, 0, 0), (7, 1, 0)])
+def test_the_first_fees_are_reported_unless_they_are_zero(rules, fee_micro, count):
+    bench = found(rules=rules, members=())
+    fee = MemberFee("", "", FeeBasis.WHOLE_MONTH, [FeeRate("", fee_micro)])
+    bench.accept(bench.write(OPERATOR, Kind.DECLARE_FEES, DeclareFees(FeeTable([fee]))))
+    assert summarize(bench) == [(NoticeKind.FIRST_FEES, "", "")] * count
+
+
 def test_only_a_partner_acknowledges_and_only_the_named_notices(bench):
     bench.admit("bob", "cyd")
     bench.refuse(bench.acknowledge(1, sender=OPERATOR), Verdict.ROLE_MISSING)
@@ -222,9 +296,11 @@ def test_a_notice_takes_two_partners_once_the_office_s_node_has_left():
 @pytest.mark.parametrize("options", [{"rules": 7}, {"names": [NODE]}], ids=["rules 7", "alone"])
 def test_older_rules_and_a_single_validator_store_no_notices(options):
     bench = found(**options)
+    close_without_document(bench, "own", 100)
     bench.admit("hydro")
     bench.import_file({"hydro": [900] * 4})
     assert charge(bench, "ann", 200) == OK
+    rate(bench, "sun", 0)
     assert (bench.entry(notices_key(MARKET)), bench.entry(new_points_key("hydro"))) == (None, None)
 
 

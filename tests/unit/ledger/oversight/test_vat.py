@@ -16,9 +16,11 @@ from tests.support.oversight_cases import (
 from tests.unit.ledger.limits.test_check import Ledger, issue, make_bill
 
 from gridpact.core.model import Verdict
+from gridpact.ledger.limits.check import LimitCheck
 from gridpact.ledger.oversight.types import NoticeKind
 from gridpact.ledger.policy.office import FeeBasis, FeeRate, FeeTable, MemberFee
 from gridpact.ledger.policy.oversight import VAT_DAYS, DeclareVat, VatRate, VatTable, get_vat
+from gridpact.ledger.rules.keys import RULES, RulesInForce
 from gridpact.ledger.rules.transactions import Kind
 
 EXEMPT = VatTable([VatRate("", "small-business", 0)])
@@ -75,6 +77,58 @@ def test_a_seller_s_own_vat_does_not_depend_on_the_community_s_status():
     assert issue(check, 1200, bill=make_bill(sales=1000)) == []
     assert issue(check, -600, bill=make_bill(sales=-500)) == []
     assert issue(check, -1200, bill=make_bill(1000), member="bob", seller="ann") == []
+
+
+@pytest.mark.parametrize("seller", ["", "bob"], ids=["credit notes", "a contract"])
+@pytest.mark.parametrize(
+    ("rules", "steps", "is_accepted"),
+    [
+        (7, [(1000, 1000), (-100, -127)], True),
+        (8, [(1000, 1000), (-100, -100)], True),
+        (8, [(1000, 1000), (-100, -101)], False),
+        (8, [(1000, 1200), (-500, -600), (-500, -600)], True),
+        (8, [(1000, 1200), (0, -1200), (0, 1200), (-1000, -1200)], True),
+        (8, [(1000, 1100), (-500, -600), (500, 500), (-100, -101)], False),
+        (8, [(1000, 1000), (-100, None), (0, -101)], False),
+    ],
+)
+def test_corrections_take_back_only_vat_that_the_seller_got(seller, rules, steps, is_accepted):
+    """A step has the billed sales and their document's total, both in the seller's favour."""
+    ledger = found(rules=rules)
+    draft, results = ledger.read(), []
+    for sales, total in steps:
+        check = LimitCheck(ledger.genesis, draft, SLOT, lambda _: ())
+        bill = make_bill(purchases=sales) if seller else make_bill(sales=sales)
+        totals = [] if total is None else [-total if seller else total]
+        results.append(not issue(check, *totals, bill=bill if sales else None, seller=seller))
+        check.store(draft)
+    assert results == [True] * (len(steps) - 1) + [is_accepted]
+
+
+def test_vat_on_purchases_neither_hides_nor_uses_up_a_seller_s_vat():
+    check = found(VAT).check_limit()
+    assert issue(check, -2400, 1130, bill=make_bill(2000, 1000)) == []
+    for _ in range(2):
+        assert issue(check, -2400, -565, bill=make_bill(2000, -500)) == []
+
+
+def test_vat_that_was_paid_late_can_be_taken_back():
+    check = Ledger().check_limit()
+    assert issue(check, 1000, bill=make_bill(sales=1000)) == issue(check, 200) == []
+    assert issue(check, -1200, bill=make_bill(sales=-1000)) == []
+
+
+@pytest.mark.parametrize(("paid", "needed"), [(1200, []), (1000, [-100])])
+def test_vat_from_before_the_upgrade_is_estimated_from_the_documents(paid, needed):
+    ledger = found(rules=7)
+    draft = ledger.read()
+    check = LimitCheck(ledger.genesis, draft, SLOT, lambda _: ())
+    assert issue(check, paid, bill=make_bill(sales=1000)) == []
+    check.store(draft)
+    assert draft.entry("series/ann") is None
+    adopt(ledger, changes(rules=8), SLOT)
+    draft.put(RULES, ledger.read().get(RULES, RulesInForce))
+    assert issue(check, -600, bill=make_bill(sales=-500)) == needed
 
 
 def test_the_bound_begins_with_the_upgrade():

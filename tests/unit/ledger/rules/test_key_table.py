@@ -193,6 +193,8 @@ def classify(kind, sender):
             *is_allowed
         ]
     old, new, latest = (send(rules, kind, sender) for rules in (6, 7, 8))
+    if latest in DENIED and DENIED.isdisjoint({old, new}):
+        return "rules 6, 7"
     assert latest == new
     if kind in VALID:
         assert {old, new} <= {Verdict.ACCEPTED, *CONDITIONS, *DENIED}, (sender, old, new)

@@ -11,11 +11,13 @@ from typing import NamedTuple
 
 import msgspec
 
-from gridpact.core.model import Contract, Phase, SlotContracts, SlotState, Verdict
+from gridpact.core.model import Contract, Phase, Role, SlotContracts, SlotState, Verdict
 from gridpact.ledger.kernel import Draft
-from gridpact.ledger.rules.interfaces import Call, DeferredContext
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.keys import position_group, slot_key
+from gridpact.ledger.rules.terms import is_real_market
 from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload
+from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
 
 
 class ContractCopy(NamedTuple):
@@ -71,9 +73,16 @@ def copies_of(draft: Draft, body: Curtail) -> dict[int, list[ContractCopy]]:
 def curtail(call: Call | DeferredContext, body: Curtail, payload: CurtailmentPayload) -> Verdict:
     """Validate a request to curtail trades of a cleared slot.
 
-    Rejections: UNKNOWN_SLOT, NOT_CLEARED, UNKNOWN_TRADE, CURTAILMENT_WRONG.
+    From rules 8, the operator of a market with terms cannot curtail.
+
+    Rejections: ROLE_MISSING, UNKNOWN_SLOT, NOT_CLEARED, UNKNOWN_TRADE, CURTAILMENT_WRONG.
     """
     draft = call.draft
+    # No replica can check the power flow, and a real community has grid limits instead.
+    is_operator = isinstance(call, Call) and call.roles & Role.OPERATOR
+    is_office = is_operator and is_real_market(draft, body.market)
+    if is_office and rules_version(call.rules, draft) >= OVERSIGHT_SINCE:
+        return Verdict.ROLE_MISSING
     slot = draft.get(slot_key(body.market, body.slot_start_s), SlotState)
     if slot is None:
         return Verdict.UNKNOWN_SLOT
