@@ -67,6 +67,7 @@ readings readme real-settlement requests research results routing runbook runnin
 scores security serving setup-in-the-browser sharing simulate-meter-files simulator sources speed
 standing-instructions start-community start-member start-research start-validators sweep trading
 trading-agent transactions translating troubleshooting upgrading validator-folder validators
+history qr-bill
 """
 
 
@@ -87,6 +88,8 @@ def test_released_topics_keep_working():
         ("meter-settings", "| integer (≥ 1, ≤ 65,535) | `1883` |"),
         ("python-api", "    *,\n    out: str | Path | None = None,\n"),
         ("python-api", "- `days`: overrides the scenario's number of days."),
+        ("tax-profile", "| `vat.NAME.buyers.NAME.percent` |"),
+        ("ledger-folder", "| `bill` | owned | `Bill`: "),
         ("http-api", "| `transactions[].envelope` |"),
     ],
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from pkgutil import resolve_name
 from typing import Any
 
 import msgspec
@@ -20,6 +21,11 @@ _SCALARS: dict[type, str] = {
     types.IntType: "integer",
     types.StrType: "text",
 }
+
+
+def describe_struct(path: str) -> Iterator[str]:
+    """Yield the table of a struct, given as `module:name` below `gridpact`."""
+    yield format_fields(resolve_name(f"gridpact.{path}"))
 
 
 def format_fields(struct: type, opaque: Mapping[str, str] | None = None) -> str:

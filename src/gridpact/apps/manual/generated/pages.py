@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from gridpact.apps.manual.generated import meter_formats, scenario, transactions
+from gridpact.apps.manual.generated import fields, meter_formats, scenario, transactions
 from gridpact.apps.manual.generated.commands import describe_commands
 from gridpact.apps.manual.generated.http_api import describe_routes
 from gridpact.apps.manual.generated.python_api import describe_member_client, describe_python_api
@@ -25,10 +25,12 @@ _PLACEHOLDER = re.compile(r"^<!-- generated: (.+) -->$", re.MULTILINE)
 _NOTICE = re.compile(r"\A<!-- generated from .*-->\n")
 """The first line of a page that a script writes, which is meant for contributors."""
 _PARTS: dict[str, Callable[..., Iterator[str]]] = {
+    "fields": fields.describe_struct,
     "scenario-keys": scenario.describe_keys,
     "kinds": transactions.summarise_kinds,
     "kind-details": transactions.describe_kinds,
     "result-codes": transactions.describe_result_codes,
+    "state-keys": transactions.describe_state_keys,
     "bundled-profiles": meter_formats.describe_bundled_profiles,
     "profile-keys": meter_formats.describe_profile_keys,
     "column-rules": meter_formats.describe_column_rules,

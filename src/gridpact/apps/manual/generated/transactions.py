@@ -1,4 +1,4 @@
-"""Reference of transaction kinds and result codes, from the ledger's table and its docstrings."""
+"""Reference of transaction kinds, result codes and state keys, from the ledger's tables."""
 
 from __future__ import annotations
 
@@ -64,6 +64,17 @@ def describe_result_codes() -> Iterator[str]:
     meanings = read_field_docstrings(Verdict)
     rows = ((str(code.value), code.name, meanings.get(code.name, "")) for code in sorted(Verdict))
     yield format_table(("Code", "Name", "Meaning"), rows)
+
+
+def describe_state_keys() -> Iterator[str]:
+    """Yield a table of the state's namespaces, with the summary of each value's type."""
+    from gridpact.ledger.app.transaction_types import LEAVES  # loads all markets
+
+    rows = []
+    for name, leaf in sorted(LEAVES.items()):
+        summary = format_docstring(leaf.wire_type).partition("\n\n")[0]
+        rows.append((f"`{name}`", leaf.privacy.value, f"`{leaf.wire_type.__name__}`: {summary}"))
+    yield format_table(("Namespace", "Privacy", "Value"), rows)
 
 
 def _list_kinds() -> list[tuple[int, str, KindRule]]:
