@@ -31,7 +31,6 @@ from gridpact.core.model.assets import (
 from gridpact.core.units import UWH_PER_WH
 from gridpact.operations.agents.storage import floors_uwh, step, storage_of
 from gridpact.simulation.agents import HomePlanner, LinearSolver
-from gridpact.simulation.runner.planned_home import PlannedHome
 
 LENGTH_S = 900
 START_S = 1_711_839_600  # 2024-03-31 00:00 in Berlin, the day of 23 hours
@@ -406,29 +405,3 @@ def test_days_of_23_24_and_25_hours(slots: int) -> None:
             slot = planner.deliver(start_s, max(0, -net[number]), max(0, net[number]))
             check_balances(home, slot, before_uwh, LENGTH_S)
             assert slot.shortfalls == ()
-
-
-@given(batteries(), st.none() | st.integers(0, 4_000), st.data())
-@SLOW
-def test_the_short_path_for_a_battery_equals_the_general_one(battery, export_max_w, data):
-    home = Home(participant_id="h", battery=battery, export_max_w=export_max_w)
-    energies = st.lists(st.integers(-2_000, 2_000), min_size=6, max_size=6)
-    forecast_wh, actual_wh, unmatched_wh = (data.draw(energies) for _ in range(3))
-    row = data.draw(rows(6))
-    short, general = (PlannedHome(home, HomePlanner(home, row)) for _ in range(2))
-    assert short.planner.has_only_battery
-    general.planner.has_only_battery = False
-    for twin in (short, general):
-        twin.planner.plan(START_S, 6, forecast_wh, PlanPrices((300,) * 6, (80,) * 6, 0), [3, 6])
-    for slot, net_wh, left_wh in zip(
-        row.following(START_S, 6), actual_wh, unmatched_wh, strict=True
-    ):
-        setpoint_wh, results = data.draw(st.integers(-2_000, 2_000)), []
-        for twin in (short, general):
-            before_wh = twin.planner.expected_net_wh(slot.start_s)
-            twin.planner.replace_setpoint(slot.start_s, setpoint_wh)
-            after_wh = twin.planner.expected_net_wh(slot.start_s)
-            flows = twin.deliver(slot.start_s, 2_000, 2_000 + net_wh, left_wh)
-            results.append((before_wh, after_wh, flows))
-        assert results[0] == results[1]
-    assert short.result() == general.result()

@@ -10,11 +10,14 @@ from scipy.optimize import linprog
 from tests.properties.test_studies import compare_paths
 from tests.support.device_scenarios import BOILER, CAR, build_scenario
 
-from gridpact.core.model import Slot
+from gridpact.core.model import Slot, SlotRow
+from gridpact.core.model.assets import Home
 from gridpact.core.model.devices import Emitter, HeatPump, Weather
 from gridpact.operations.agents.slot_costs import SlotMarket
 from gridpact.simulation.agents.building import Building
+from gridpact.simulation.agents.device_arrays import Buildings
 from gridpact.simulation.agents.heating import schedule_heating
+from gridpact.simulation.agents.home_state import home_state
 from gridpact.simulation.scenario.home_tables import PLANNINGS
 
 
@@ -74,9 +77,15 @@ def test_preheating_reaches_the_optimum_and_conserves_heat(seed):
     assert cost_nano == pytest.approx(solve_linear_program(steps, net_wh, markets), rel=2e-3)
 
     pump, lost_wh = building.pump, 0.0
-    hours = zip(slots, steps, plan.energy_wh, building.weather.series_mc, strict=True)
-    for slot, step, energy_wh, outdoor_mc in hours:
-        building.heat(slot, step, energy_wh)
+    home = Home(participant_id="anna", heat_pump=pump, weather=building.weather)
+    buildings = Buildings([home_state(home, SlotRow(0, 3600))], slots)
+    for number, outdoor_mc in enumerate(building.weather.series_mc):
+        energy_wh = buildings.limit_wh(
+            buildings.actual[number], np.array([plan.preheat_wh[number]])
+        )
+        assert energy_wh == plan.energy_wh[number]
+        buildings.advance(number, slots[number], energy_wh)
+        buildings.update(0, building)
         assert pump.comfort_min_mc <= building.indoor_mc <= pump.comfort_max_mc
         lost_wh += pump.heat_loss_w_per_k * (building.indoor_mc - outdoor_mc) / 1000 - pump.gains_w
     assert (building.supplied_uwh - building.heat_uwh) / 1e6 == pytest.approx(lost_wh, rel=1e-3)

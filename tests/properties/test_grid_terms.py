@@ -12,7 +12,7 @@ from gridpact.core.model.assets import DailyWindow, Planning
 from gridpact.core.model.devices import HeatPump
 from gridpact.core.model.grid_terms import GridCharges, ImportLimit
 from gridpact.core.model.preferences import Preference
-from gridpact.simulation.agents import HomePlanner
+from gridpact.simulation.agents.fleet import Fleet
 from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.study import run_study
@@ -99,18 +99,19 @@ def test_regional_fee_is_paid_on_the_share_of_energy_from_other_areas(market, tm
 
 
 def test_no_slot_exceeds_a_limit_with_or_without_the_market(monkeypatch):
-    deliver, rooms_wh = HomePlanner.deliver, []
+    deliver, rooms_wh = Fleet.deliver, []
 
-    def deliver_and_check(planner, start_s, *energies, **options):
-        flows = deliver(planner, start_s, *energies, **options)
+    def deliver_and_check(fleet, *energies):
+        start_s, flows = fleet.slots[fleet.number].start_s, deliver(fleet, *energies)
         # Three devices may draw 2.5 times the limit of one. The run is in summer time.
         power_w = {16: 500, 20: 500, 0: 1000, 4: 1000}.get((start_s // 3600 + 2) % 24)
-        if power_w and planner.home.heat_pump:
-            drawn_wh = flows.vehicle_charged_wh + flows.charged_wh + flows.heat_pump_wh
-            rooms_wh.append(10 * power_w - min(drawn_wh, flows.imported_wh))
+        drawn_wh = flows.vehicle_charged_wh + flows.charged_wh + flows.heat_pump_wh
+        for row, home in enumerate(fleet.homes):
+            if power_w and home.home.heat_pump:
+                rooms_wh.append(10 * power_w - min(drawn_wh[row], -flows.net_wh[row]))
         return flows
 
-    monkeypatch.setattr(HomePlanner, "deliver", deliver_and_check)
+    monkeypatch.setattr(Fleet, "deliver", deliver_and_check)
     for seed in (2, 5, 8, 11):
         assert run_study(draw_charged_scenario(seed)).homes["missing_wh"].sum() > 0
     assert min(rooms_wh) == 0

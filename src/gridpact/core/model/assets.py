@@ -219,6 +219,14 @@ class Planning(IntEnum):
     """Solve a linear program over the horizon."""
     LOCAL_MARKET = 4
     """Plan for the prices and shares of the local market that past days suggest."""
+    PLAIN = 5
+    """Shift nothing: the battery follows the meter, cars charge on arrival, loads start when their
+    windows open, and a thermostat runs the heat pump."""
+
+    @property
+    def plans_storage(self) -> bool:
+        """Whether prices steer the battery and the heat pump."""
+        return self not in {Planning.SELF_CONSUMPTION, Planning.PLAIN}
 
 
 PEAK_PREMIUM_MICRO_PER_KWH = 60_000
@@ -274,7 +282,7 @@ class HomePlan:
     net_wh: tuple[int, ...]
     """Expected exchange with market and grid, + = export."""
     wanted_wh: tuple[int, ...]
-    """Battery setpoint, + = charge; followed as far as the limits allow at delivery."""
+    """Battery setpoint, + = charge, if the forecast is exact."""
     battery_wh: tuple[int, ...]
     """Forecast battery energy at the AC side, + = charged, - = discharged."""
     stored_uwh: tuple[int, ...]
@@ -292,6 +300,8 @@ class HomePlan:
     """Forecast electrical energy of the heat pump; empty without one."""
     preheat_wh: tuple[int, ...] = ()
     """Setpoint of the heat pump; 0 in slots in which it acts as a thermostat."""
+    modes: tuple[int, ...] = ()
+    """The battery's mode in each slot; values of `operations.agents.controller.Mode`."""
 
 
 @dataclass(frozen=True, slots=True)

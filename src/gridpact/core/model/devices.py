@@ -46,7 +46,7 @@ class Weather:
     start_s: int = 0
     """Start of the first interval of the series."""
     step_s: int = 0
-    series_mc: tuple[int, ...] = field(default=(), repr=False)
+    series_mc: tuple[int, ...] = field(default=(), repr=False, hash=False)
     """Temperature in each interval of `step_s` seconds."""
     source: str = ""
     """Name and SHA-256 of the file of the series."""

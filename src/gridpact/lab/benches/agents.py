@@ -77,7 +77,8 @@ def bench_agents(
     figures = {
         planning.name.lower(): _time_day(planning, scenario, past, homes)
         for planning in Planning
-        if planning is not Planning.LOCAL_MARKET  # These homes have no market to learn from.
+        # These homes have no market to learn from, and no loads that `plain` would treat otherwise.
+        if planning not in {Planning.LOCAL_MARKET, Planning.PLAIN}
     }
     figures["forecast"] = _time_forecast(scenario, history_days, forecast_days)
     figures["quotes"] = _time_quotes(scenario, past)

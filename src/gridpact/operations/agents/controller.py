@@ -19,6 +19,9 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.operations.agents.storage import Path, Storage
 
+ROUNDING_WH = 3
+"""Difference between a plan and following the meter that may stem from rounding to whole Wh."""
+
 
 class Mode(IntEnum):
     """The way in which a battery reacts to the meter in one slot."""
@@ -35,23 +38,29 @@ class Mode(IntEnum):
 
 
 def choose_modes(
-    storages: Sequence[Storage], stored_uwh: int, surplus_wh: Sequence[int], planned: Path
+    storages: Sequence[Storage],
+    stored_uwh: int,
+    surplus_wh: Sequence[int],
+    planned: Path,
+    floor_uwh: Sequence[int],
 ) -> list[Mode]:
     """Return each slot's mode: `FOLLOW`, unless that would depart from the planned trajectory.
 
     Args:
         stored_uwh: drawable energy before the first slot.
         surplus_wh: forecast net energy without the battery; positive for a surplus.
+        floor_uwh: the level after each slot that the battery keeps in every mode.
     """
     modes = []
-    for storage, surplus, battery_wh, after_uwh in zip(storages, surplus_wh, *planned, strict=True):
+    slots = zip(storages, surplus_wh, floor_uwh, *planned, strict=True)
+    for storage, surplus, floor, battery_wh, after_uwh in slots:
         following_wh = surplus
         if battery_wh != surplus:
-            following = step(storage, stored_uwh, surplus)
+            following = step(storage, stored_uwh, surplus, floor_uwh=floor)
             following_wh = following.charged_wh - following.discharged_wh
-        if battery_wh == following_wh:
+        if abs(battery_wh - following_wh) <= ROUNDING_WH:
             modes.append(Mode.FOLLOW)
-        elif battery_wh < following_wh:
+        elif battery_wh < surplus:
             modes.append(Mode.DISCHARGE)
         else:
             modes.append(Mode.CHARGE if battery_wh > 0 else Mode.HOLD)

@@ -47,6 +47,15 @@ class SlotMarket:
                 yield self.sell_micro_per_kwh, exported_wh
         yield self.buy_micro_per_kwh, None
 
+    def take_steps(self, net_wh: int, load_wh: int) -> Iterator[tuple[int, int]]:
+        """Yield the (price, energy) steps of the merit order that an extra load uses."""
+        for price, energy_wh in self.steps(net_wh) if load_wh else ():
+            if energy_wh is None or energy_wh >= load_wh:
+                yield price, load_wh
+                return
+            yield price, energy_wh
+            load_wh -= energy_wh
+
     def strip_steering(self) -> SlotMarket:
         """Return the market without the surcharges that only spread the loads of many homes."""
         return self

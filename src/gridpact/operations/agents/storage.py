@@ -191,6 +191,11 @@ def path(
         repeat(0, slots) if floor_uwh is None else floor_uwh,
         strict=True,
     ):
+        if not wanted and stored_uwh >= floor and storage.kept == storage.kept_of:
+            # A car is idle in most slots.
+            battery_wh.append(0)
+            states_uwh.append(stored_uwh)
+            continue
         charged_wh, discharged_wh, stored_uwh, _, _ = step(
             storage,
             stored_uwh,
@@ -231,6 +236,9 @@ def floors_uwh(
     for storage, due, charge in zip(
         reversed(storages), reversed(due_uwh), reversed(charge_limit_wh), strict=True
     ):
+        if not due and needed_uwh <= storage.min_uwh:
+            floors.append(storage.min_uwh)
+            continue
         top_uwh = max(storage.min_uwh, storage.max_uwh - storage.gain_uwh + 1)
         needed_uwh = min(max(needed_uwh, due, storage.min_uwh), top_uwh)
         floors.append(needed_uwh)

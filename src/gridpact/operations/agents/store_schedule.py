@@ -105,21 +105,11 @@ def _list_options(
     out_wh, gain_uwh = store.discharge_limit_wh[number], store.storage.gain_uwh
     prices = []
     # Spreading the import is no reason to keep energy that tomorrow's sunshine may displace.
-    for price, energy_wh in _take_steps(market.strip_steering(), surplus_wh + out_wh, out_wh):
+    for price, energy_wh in market.strip_steering().take_steps(surplus_wh + out_wh, out_wh):
         prices.append(price - store.wear_micro_per_kwh)
         yield _Option(max(prices), (False, -number), number, energy_wh * UWH_PER_WH)
-    for price, energy_wh in _take_steps(market, surplus_wh, store.charge_limit_wh[number]):
+    for price, energy_wh in market.take_steps(surplus_wh, store.charge_limit_wh[number]):
         # At a negative price, losses make charging seem cheaper than discharging less. A store
         # cannot do both at once, so an option never costs less than the one before it.
         prices.append(price * PPM // gain_uwh)
         yield _Option(max(prices), (True, number), number, energy_wh * gain_uwh)
-
-
-def _take_steps(market: SlotMarket, net_wh: int, load_wh: int) -> Iterator[tuple[int, int]]:
-    """Yield the (price, energy) steps of the merit order that an extra load uses."""
-    for price, energy_wh in market.steps(net_wh):
-        if not load_wh:
-            return
-        part_wh = load_wh if energy_wh is None else min(load_wh, energy_wh)
-        yield price, part_wh
-        load_wh -= part_wh

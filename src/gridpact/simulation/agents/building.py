@@ -8,15 +8,21 @@ temperature, which is stable for slots of any length.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
 
 from gridpact.core.model.devices import MC_PER_C, Emitter
 from gridpact.core.units import SECONDS_PER_HOUR, UWH_PER_WH, ceil_divide
 from gridpact.simulation.agents.weather import forecast_outdoor_mc, measure_outdoor_mc
 
 if TYPE_CHECKING:
-    from gridpact.core.model import Slot
+    from collections.abc import Sequence
+
+    from gridpact.core.model import Slot, SlotRow
     from gridpact.core.model.devices import HeatPump, Weather
+    from gridpact.core.quantize import IntArray
 
 UWH_PER_MWH = 1000
 """Micro-Wh in a milli-Wh, which is the unit of Wh/K times thousandths of a kelvin."""
@@ -56,20 +62,13 @@ class HeatStep(NamedTuple):
     max_wh: int
     """Electrical energy at full power."""
 
-    def advance(self, heat_uwh: int, energy_wh: int) -> int:
-        """Return the stored heat after the slot; heat above the comfort band is vented."""
-        supplied_uwh = heat_uwh + energy_wh * self.gain_uwh - self.demand_uwh
-        return min(self.top_uwh, supplied_uwh * self.kept // self.kept_of)
 
-    def needed_wh(self, heat_uwh: int) -> int:
-        """Return the energy that ends the slot within the comfort band, ignoring the power."""
-        return max(0, ceil_divide(self.demand_uwh - heat_uwh, self.gain_uwh))
+class HeatSteps(NamedTuple):
+    """The steps of consecutive slots."""
 
-    def draw_wh(self, heat_uwh: int, wanted_wh: int) -> int:
-        """Return the energy nearest to `wanted_wh` that the comfort band and the power allow."""
-        room_uwh = self.top_uwh * self.kept_of // self.kept + self.demand_uwh - heat_uwh
-        wanted_wh = min(wanted_wh, room_uwh // self.gain_uwh)
-        return min(self.max_wh, max(self.needed_wh(heat_uwh), wanted_wh))
+    steps: tuple[HeatStep, ...]
+    table: IntArray
+    """The same as an array with a row per slot."""
 
 
 @dataclass(slots=True)
@@ -107,11 +106,13 @@ class Building:
             max_wh=pump.power_w * length_s // SECONDS_PER_HOUR,
         )
 
-    def heat(self, slot: Slot, step: HeatStep, energy_wh: int) -> None:
-        """Advance the building to the end of a slot in which the heat pump drew this energy."""
-        self.heat_uwh, self.gain_uwh = step.advance(self.heat_uwh, energy_wh), step.gain_uwh
-        self.supplied_uwh += energy_wh * step.gain_uwh
-        self.cold_uwh_s += max(0, -self.heat_uwh) * slot.length_s
+    def describe_all(
+        self, row: SlotRow, slots: Sequence[Slot], *, forecast: bool = False
+    ) -> HeatSteps:
+        """Return the steps of consecutive slots, for the actual weather or for its forecast."""
+        start_s = slots[0].start_s
+        now_s = start_s if forecast else None
+        return _describe_all(self.pump, self.weather, row, start_s, len(slots), now_s)
 
     @property
     def indoor_mc(self) -> int:
@@ -131,3 +132,12 @@ class Building:
     @property
     def _uwh_per_mk(self) -> int:
         return self.pump.capacity_wh_per_k * UWH_PER_MWH
+
+
+@lru_cache(maxsize=128)  # Many homes of a street have the same building.
+def _describe_all(
+    pump: HeatPump, weather: Weather, row: SlotRow, start_s: int, count: int, now_s: int | None
+) -> HeatSteps:
+    building = Building(pump, weather)
+    steps = tuple(building.describe(slot, now_s) for slot in row.following(start_s, count))
+    return HeatSteps(steps, np.array(steps, np.int64))

@@ -1,7 +1,6 @@
-"""Dispatch of one home in one slot, applying the plan to the actual load and PV output.
+"""Dispatch of all homes in one slot, applying their plans to the actual load and PV output.
 
-`dispatch` computes a slot without side effects, and `settle` applies it to the home's state.
-All arithmetic uses integers.
+Nothing here changes a device's state. All results are integers, with homes on the last axis.
 """
 
 from __future__ import annotations
@@ -9,234 +8,186 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.core.model.assets import HomeSlot, Shortfall
-from gridpact.core.units import PERMILLE, ceil_divide
-from gridpact.operations.agents.storage import Step, missing_cell_wh, step
-from gridpact.simulation.agents.battery_control import BatteryControl
-from gridpact.simulation.agents.command_limits import steer_runs, steer_vehicles
-from gridpact.simulation.agents.loads import slot_limits_wh
+import numpy as np
+
+from gridpact.core.model.grid_terms import DEVICE_MIN_W
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.operations.agents.controller import compute_setpoints_wh
+from gridpact.simulation.agents.device_arrays import UNLIMITED, Batteries, Buildings, Chargers
 
 if TYPE_CHECKING:
-    from gridpact.core.model import Slot
-    from gridpact.core.model.assets import HomePlan
-    from gridpact.simulation.agents.building import HeatStep
-    from gridpact.simulation.agents.home_state import HomeState
-    from gridpact.simulation.agents.horizon import Key
+    from collections.abc import Sequence
 
-BATTERY = "battery"
-"""Device name of the battery in shortfall records."""
+    from gridpact.core.model import Slot
+    from gridpact.core.quantize import IntArray
+    from gridpact.simulation.agents.planned_home import PlannedHome
 
 
 @dataclass(slots=True)
 class Dispatch:
-    """Operation of a home's devices in one slot."""
+    """Operation of the homes' devices in one slot. Positive energy is drawn by a device."""
 
-    flexible_wh: int
-    runs_wh: dict[Key, int]
-    vehicles: dict[Key, Step]
-    battery: Step
-    net_wh: int
-    """Net energy at the meter, after any spill; positive for export."""
-    heat_pump_wh: int = 0
-    heat_step: HeatStep | None = None
-    """The building's step in this slot; None without a heat pump."""
-
-
-def dispatch(
-    state: HomeState,
-    plan: HomePlan,
-    number: int,
-    slot: Slot,
-    base_wh: int,
-    unmatched_wh: int,
-    *,
-    forecast: bool = False,
-) -> Dispatch:
-    """Operate the devices in one slot of the plan.
-
-    Args:
-        base_wh: generation minus the base load from the profile.
-        unmatched_wh: undelivered part of the order; positive for an offer, negative for a bid.
-        forecast: whether the slot is only anticipated, so that the actual weather is unknown.
-    """
-    flexible_wh = plan.flexible_wh[number]
-    runs_wh, vehicles_wh, preheat_wh = list_planned_wh(state, plan, number)
-    forecast_wh = plan.surplus_wh[number]
-    if (commands := state.commands) is not None:
-        # A command is no forecast error, so the battery must not compensate for it.
-        forecast_wh += _sum_devices_wh(state, plan, slot, runs_wh, vehicles_wh, preheat_wh)
-        runs_wh = steer_runs(state, slot, commands.deferrable_wh, runs_wh)
-        vehicles_wh = steer_vehicles(state, slot, commands.vehicles_wh, vehicles_wh)
-        preheat_wh = commands.heat_pump_wh
-        forecast_wh -= _sum_devices_wh(state, plan, slot, runs_wh, vehicles_wh, preheat_wh)
-    heat_pump_wh, heat_step = 0, None
-    if state.building is not None:
-        heat_step = state.building.describe(slot, plan.start_s if forecast else None)
-        heat_pump_wh = heat_step.draw_wh(state.building.heat_uwh, preheat_wh)
-    surplus_wh = base_wh - flexible_wh - sum(runs_wh.values()) - heat_pump_wh
-    vehicles, surplus_wh = _dispatch_vehicles(state, vehicles_wh, slot, surplus_wh)
-    control = BatteryControl(state, plan, number, slot, forecast_wh)
-    battery = control.correct(surplus_wh, unmatched_wh)
-    net_wh = control.compute_net_wh(surplus_wh, battery)
-    return Dispatch(flexible_wh, runs_wh, vehicles, battery, net_wh, heat_pump_wh, heat_step)
+    heat_pump_wh: IntArray
+    vehicles_wh: IntArray
+    """Shape (charging points, homes)."""
+    battery_wh: IntArray
+    net_wh: IntArray
+    """Net energy at the meter; positive for export."""
+    spilled_wh: IntArray
+    postponed_wh: IntArray
+    """Planned energy that was cut, and for which a new plan must find another slot."""
 
 
-def list_planned_wh(
-    state: HomeState, plan: HomePlan, number: int
-) -> tuple[dict[Key, int], dict[Key, int], int]:
-    """Return a slot's planned energy of each deferrable load, of each car, and for preheating."""
-    runs_wh, vehicles_wh = {}, {}
-    for run in state.runs:
-        if run.key in plan.deferrable_wh:
-            runs_wh[run.key] = min(run.remaining_wh, plan.deferrable_wh[run.key][number])
-    for parked in state.parked:
-        if parked.key in plan.vehicle_wh:
-            vehicles_wh[parked.key] = plan.vehicle_wh[parked.key][number]
-    return runs_wh, vehicles_wh, plan.preheat_wh[number] if plan.preheat_wh else 0
+class Dispatcher:
+    """The devices of many homes, and their plans as arrays of the shape (slots, homes)."""
 
+    def __init__(self, homes: Sequence[PlannedHome], slots: Sequence[Slot]) -> None:
+        self._slots, states = slots, [home.state for home in homes]
+        self.batteries, self.buildings = Batteries(states, slots), Buildings(states, slots)
+        self.chargers: list[Chargers] = []
+        plans = np.zeros((8, len(slots), len(homes)), np.int64)
+        self.flexible_wh, self.deferrable_wh, self.preheat_wh = plans[:3]
+        self.modes, self.battery_wh, self.surplus_wh, self.stored_uwh, self.floor_uwh = plans[3:]
+        self.forecast_wh = np.array([home.forecast_wh[: len(slots)] for home in homes], np.int64).T
+        self.setpoints_wh: dict[int, int] = {}
+        """Battery energies that replace the plan in the next slot, by row."""
+        self.prices_peaks = any(home.peak for home in homes)
+        self.import_max_w = np.full((len(slots), len(homes)), UNLIMITED)
+        """Import above which a home would pay for a higher peak than it has planned."""
+        limits_w = (state.home.export_max_w for state in states)
+        export_w = np.array([UNLIMITED if limit_w is None else limit_w for limit_w in limits_w])
+        lengths_s = {slot.length_s for slot in slots}
+        self._export_max_wh = {s: export_w * s // SECONDS_PER_HOUR for s in lengths_s}
+        self._limiters = {row: home.limiter for row, home in enumerate(homes) if home.limiter}
+        self.zeros: IntArray = np.zeros(len(homes), np.int64)
+        self.zeros.flags.writeable = False
 
-def _sum_devices_wh(
-    state: HomeState,
-    plan: HomePlan,
-    slot: Slot,
-    runs_wh: dict[Key, int],
-    vehicles_wh: dict[Key, int],
-    preheat_wh: int,
-) -> int:
-    """Return the energy that loads, cars and the heat pump are expected to draw in a slot."""
-    total_wh = sum(runs_wh.values()) + sum(vehicles_wh.values())
-    if (building := state.building) is not None:
-        total_wh += building.describe(slot, plan.start_s).draw_wh(building.heat_uwh, preheat_wh)
-    return total_wh
+    def anticipate(self, number: int) -> Dispatch:
+        """Dispatch a slot for the forecast load, generation and weather."""
+        devices = self._run_loads(number, self.forecast_wh[number], self.buildings.expected)
+        wanted_wh = self._control(number, devices.net_wh, self.zeros)
+        for row, setpoint_wh in self.setpoints_wh.items():
+            wanted_wh[row] = setpoint_wh
+        return self._run_batteries(number, devices, wanted_wh)
 
+    def dispatch(
+        self, number: int, base_wh: IntArray, unmatched_wh: IntArray, firm_wh: IntArray
+    ) -> Dispatch:
+        """Dispatch a slot as it actually comes.
 
-def settle(
-    state: HomeState, devices: Dispatch, slot: Slot, *, load_wh: int, pv_wh: int, due_uwh: int
-) -> HomeSlot:
-    """Advance the home's state to the end of a dispatched slot, and return all its flows.
+        Args:
+            base_wh: generation minus the base load from the profile.
+            unmatched_wh: part of the order that neither the market nor the grid fills, such as a
+                cut. That of an offer (positive) is stored; that of a bid is not charged.
+            firm_wh: sales (positive) or purchases that are due whatever the meter shows.
+        """
+        devices = self._run_loads(number, base_wh, self.buildings.actual)
+        surplus_wh = devices.net_wh
+        wanted_wh = self._control(number, surplus_wh, firm_wh)
+        if self.batteries.exist and (self.setpoints_wh or np.count_nonzero(unmatched_wh)):
+            as_ordered_wh = surplus_wh - self.anticipate(number).net_wh
+            # A replaced setpoint has no mode, so the battery keeps the meter at the order.
+            steered = list(self.setpoints_wh)
+            wanted_wh[steered] = as_ordered_wh[steered]
+            # A battery does not buy from the grid to store what it could not sell, and vice versa.
+            filled_wh = as_ordered_wh + unmatched_wh
+            low_wh = np.where(unmatched_wh > 0, np.minimum(filled_wh, surplus_wh), -UNLIMITED)
+            own_wh = np.maximum(surplus_wh, 0)
+            high_wh = np.where(unmatched_wh < 0, np.maximum(filled_wh, own_wh), UNLIMITED)
+            wanted_wh = wanted_wh.clip(low_wh, high_wh)
+        return self._run_batteries(number, devices, wanted_wh)
 
-    Args:
-        load_wh: base load from the profile.
-        due_uwh: drawable energy required in the battery after the slot; 0 if there is no target.
-    """
-    battery, end_s = devices.battery, slot.end_s
-    deferrable_wh = vehicle_in_wh = vehicle_out_wh = vehicle_loss_uwh = vehicle_change_uwh = 0
-    for run in state.runs:
-        run_wh = devices.runs_wh.get(run.key, 0)
-        deferrable_wh += run_wh
-        run.remaining_wh -= run_wh
-    for parked in state.parked:
-        if (vehicle := devices.vehicles.get(parked.key)) is not None:
-            vehicle_in_wh += vehicle.charged_wh
-            vehicle_out_wh += vehicle.discharged_wh
-            vehicle_loss_uwh += vehicle.conversion_loss_uwh
-            vehicle_change_uwh += vehicle.stored_uwh - parked.stored_uwh
-            parked.stored_uwh = vehicle.stored_uwh
-        if parked.stay.usual is not None and parked.stay.departure_s <= end_s:
-            state.carried_uwh[parked.vehicle.name] = parked.stored_uwh - parked.needed_uwh
-    if state.building is not None and devices.heat_step is not None:
-        state.building.heat(slot, devices.heat_step, devices.heat_pump_wh)
-    state.next_s, state.stored_uwh, state.commands = end_s, battery.stored_uwh, None
-    shortfalls = find_shortfalls(state, due_uwh)
-    if shortfalls:
-        state.missed_wh += _sum_missed_wh(state, shortfalls)
-    if state.runs or state.parked:
-        state.runs = [run for run in state.runs if run.remaining_wh and run.window.end_s > end_s]
-        state.parked = [parked for parked in state.parked if parked.stay.departure_s > end_s]
+    def _run_loads(self, number: int, base_wh: IntArray, heat_steps: IntArray) -> Dispatch:
+        """Dispatch all devices except the batteries."""
+        zeros = pump_wh = self.zeros
+        if self.buildings.exist:
+            pump_wh = self.buildings.limit_wh(heat_steps[number], self.preheat_wh[number])
+        surplus_wh = base_wh - self.flexible_wh[number] - self.deferrable_wh[number] - pump_wh
+        cars_wh = np.empty((len(self.chargers), len(base_wh)), np.int64)
+        for point, chargers in enumerate(self.chargers):
+            wanted_wh = chargers.planned_wh[number]
+            cars_wh[point] = chargers.limit_wh(self._slots[number], wanted_wh, surplus_wh)
+            surplus_wh -= cars_wh[point]
+        devices = Dispatch(pump_wh, cars_wh, zeros, surplus_wh, zeros, zeros)
+        if self.prices_peaks:
+            self._avoid_peaks(number, devices, heat_steps)
+        return devices
 
-    used_wh = load_wh + devices.flexible_wh + deferrable_wh + devices.heat_pump_wh
-    # PV output supplies loads and vehicles first, then the battery, then the grid.
-    self_used_wh = min(pv_wh, used_wh + vehicle_in_wh)
-    stored_wh = min(pv_wh - self_used_wh, battery.charged_wh)
-    left_wh = pv_wh - self_used_wh - stored_wh
-    needed_wh = used_wh + vehicle_in_wh - self_used_wh - vehicle_out_wh
-    drawn_wh = min(needed_wh, battery.discharged_wh)
-    exported_battery_wh = battery.discharged_wh - drawn_wh
-    imported_wh = needed_wh - drawn_wh + battery.charged_wh - stored_wh
-    exported_pv_wh = devices.net_wh + imported_wh - exported_battery_wh
-    return HomeSlot(
-        start_s=slot.start_s,
-        pv_wh=pv_wh,
-        load_wh=load_wh,
-        flexible_wh=devices.flexible_wh,
-        deferrable_wh=deferrable_wh,
-        vehicle_charged_wh=vehicle_in_wh,
-        vehicle_discharged_wh=vehicle_out_wh,
-        self_used_wh=self_used_wh,
-        stored_wh=stored_wh,
-        exported_pv_wh=exported_pv_wh,
-        spilled_wh=left_wh - exported_pv_wh,
-        charged_wh=battery.charged_wh,
-        discharged_wh=battery.discharged_wh,
-        exported_battery_wh=exported_battery_wh,
-        imported_wh=imported_wh,
-        conversion_loss_uwh=battery.conversion_loss_uwh,
-        self_discharge_uwh=battery.self_discharge_uwh,
-        stored_uwh=battery.stored_uwh,
-        vehicle_loss_uwh=vehicle_loss_uwh,
-        vehicle_change_uwh=vehicle_change_uwh,
-        shortfalls=shortfalls,
-        heat_pump_wh=devices.heat_pump_wh,
-    )
+    def _avoid_peaks(self, number: int, devices: Dispatch, heat_steps: IntArray) -> None:
+        """Postpone preheating and charging that would cause a higher peak and can still wait."""
+        import_wh = np.minimum(self.battery_wh[number], 0) - devices.net_wh
+        excess_wh = np.maximum(import_wh - self._get_import_max_wh(number), 0)
+        if not np.count_nonzero(excess_wh):
+            return
+        if self.buildings.exist:
+            needed_wh = self.buildings.limit_wh(heat_steps[number], self.zeros)
+            cut_wh = np.minimum(excess_wh, devices.heat_pump_wh - needed_wh)
+            devices.heat_pump_wh -= cut_wh
+            devices.net_wh += cut_wh
+            excess_wh -= cut_wh
+        if self.chargers:
+            urgent_wh = np.array([cars.compute_urgent_wh(number) for cars in self.chargers])
+            self._cut_cars(devices, np.maximum(devices.vehicles_wh - urgent_wh, 0), excess_wh)
 
+    def _control(self, number: int, surplus_wh: IntArray, firm_wh: IntArray) -> IntArray:
+        """Return the energy that each battery's mode requests."""
+        planned_wh = self.battery_wh[number]
+        # The grid's tariffs apply to the deviation from a firm trade, so that is what counts.
+        open_wh = np.maximum(self.surplus_wh[number] - planned_wh - firm_wh, 0)
+        modes = self.modes[number]
+        wanted_wh = compute_setpoints_wh(modes, planned_wh, open_wh, surplus_wh - firm_wh)
+        if self.prices_peaks:
+            return np.minimum(wanted_wh, surplus_wh + self._get_import_max_wh(number))
+        return wanted_wh
 
-def _dispatch_vehicles(
-    state: HomeState, wanted_wh: dict[Key, int], slot: Slot, surplus_wh: int
-) -> tuple[dict[Key, Step], int]:
-    """Dispatch each vehicle as wanted, discharging no more than the home's demand.
+    def _run_batteries(self, number: int, devices: Dispatch, wanted_wh: IntArray) -> Dispatch:
+        """Complete a dispatch with the batteries, and the limits on export and import."""
+        slot = self._slots[number]
+        export_max_wh = self._export_max_wh[slot.length_s]
+        if self.batteries.exist:
+            devices.battery_wh = self.batteries.limit_wh(
+                slot, wanted_wh, devices.net_wh, export_max_wh, self.floor_uwh[number]
+            )
+        left_wh = devices.net_wh - devices.battery_wh
+        devices.net_wh = np.minimum(left_wh, export_max_wh)
+        devices.spilled_wh = left_wh - devices.net_wh
+        if self._limiters and slot.start_s in next(iter(self._limiters.values())).schedule.actual_w:
+            self._limit_import(slot, devices)
+        return devices
 
-    A vehicle therefore never holds less than planned, and the plan ensures its departure charge.
+    def _limit_import(self, slot: Slot, devices: Dispatch) -> None:
+        """Cut battery, cars and heat pump to the grid operator's limit, in that order."""
+        limits_wh = np.full(len(devices.net_wh), UNLIMITED)
+        for row, limiter in self._limiters.items():
+            limits_wh[row] = limiter.find_limit_wh(limiter.schedule.actual_w, slot)
+        battery_wh = np.maximum(devices.battery_wh, 0) * self.batteries.is_controllable
+        cars_wh = np.maximum(devices.vehicles_wh, 0)
+        for point, chargers in enumerate(self.chargers):
+            cars_wh[point] *= chargers.charge_w > DEVICE_MIN_W
+        pump_wh = devices.heat_pump_wh * self.buildings.is_controllable
+        drawn_wh = np.minimum(battery_wh + cars_wh.sum(axis=0) + pump_wh, -devices.net_wh)
+        excess_wh = np.maximum(drawn_wh - limits_wh, 0)
+        battery_cut_wh = np.minimum(excess_wh, battery_wh)
+        excess_wh -= battery_cut_wh
+        if self.chargers:
+            excess_wh -= self._cut_cars(devices, cars_wh, excess_wh)
+        devices.battery_wh = devices.battery_wh - battery_cut_wh
+        devices.heat_pump_wh = devices.heat_pump_wh - excess_wh
+        devices.net_wh += battery_cut_wh + excess_wh
 
-    Returns:
-        The vehicles' steps, and the surplus that remains.
-    """
-    steps = {}
-    for parked in state.parked:
-        if parked.key not in wanted_wh:
-            continue
-        window, vehicle = parked.stay.window, parked.vehicle
-        charge_wh, discharge_wh = (
-            slot_limits_wh(window, power_w, [slot])[0]
-            for power_w in (vehicle.charge_w, vehicle.discharge_w)
-        )
-        result = step(
-            parked.storage,
-            parked.stored_uwh,
-            wanted_wh[parked.key],
-            charge_limit_wh=charge_wh,
-            discharge_limit_wh=max(0, min(discharge_wh, -surplus_wh)),
-        )
-        surplus_wh -= result.charged_wh - result.discharged_wh
-        steps[parked.key] = result
-    return steps, surplus_wh
+    def _cut_cars(self, devices: Dispatch, max_wh: IntArray, excess_wh: IntArray) -> IntArray:
+        """Cut each car by up to `max_wh` until the excess is gone; return each home's cut."""
+        rows, total_wh = np.arange(len(excess_wh)), np.zeros_like(excess_wh)
+        # The car that leaves last has the most time to catch up.
+        for points in np.argsort([-c.departure_s for c in self.chargers], axis=0, kind="stable"):
+            cut_wh = np.minimum(excess_wh - total_wh, max_wh[points, rows])
+            devices.vehicles_wh[points, rows] -= cut_wh
+            total_wh += cut_wh
+        devices.net_wh += total_wh
+        devices.postponed_wh = devices.postponed_wh + total_wh
+        return total_wh
 
-
-def _sum_missed_wh(state: HomeState, shortfalls: tuple[Shortfall, ...]) -> int:
-    """Return the electricity, including charging losses, that loads and cars were short of."""
-    efficiencies = {vehicle.name: vehicle.charge_permille for vehicle in state.home.vehicles}
-    return sum(
-        ceil_divide(shortfall.missing_wh * PERMILLE, efficiencies.get(shortfall.asset, PERMILLE))
-        for shortfall in shortfalls
-        if shortfall.asset != BATTERY
-    )
-
-
-def find_shortfalls(state: HomeState, due_uwh: int) -> tuple[Shortfall, ...]:
-    """List the energy that is due but missing, given the state at the end of a slot."""
-    name, end_s = state.home.participant_id, state.next_s
-    shortfalls = []
-    for run in state.runs:
-        if run.window.end_s <= end_s and run.remaining_wh:
-            shortfall = Shortfall(name, run.load.name, run.window.end_s, run.remaining_wh)
-            shortfalls.append(shortfall)
-    for parked in state.parked:
-        if parked.stay.departure_s <= end_s:
-            missing_wh = missing_cell_wh(parked.storage, parked.stored_uwh, parked.needed_uwh)
-            if missing_wh:
-                departure_s = parked.stay.departure_s
-                shortfalls.append(Shortfall(name, parked.vehicle.name, departure_s, missing_wh))
-    if state.storage is not None and due_uwh:
-        missing_wh = missing_cell_wh(state.storage, state.stored_uwh, due_uwh)
-        if missing_wh:
-            shortfalls.append(Shortfall(name, BATTERY, end_s, missing_wh))
-    return tuple(shortfalls)
+    def _get_import_max_wh(self, number: int) -> IntArray:
+        # Peaks are rounded down to watts, so this rounds up to admit the planned energy.
+        limit_wh: IntArray = (self.import_max_w[number] + 1) * self._slots[number].length_s - 1
+        return limit_wh // SECONDS_PER_HOUR

@@ -6,6 +6,7 @@ Heat that remains when the horizon ends is worth nothing, so no plan buys it.
 from __future__ import annotations
 
 import math
+from bisect import insort
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -13,6 +14,9 @@ if TYPE_CHECKING:
 
     from gridpact.operations.agents.slot_costs import SlotMarket
     from gridpact.simulation.agents.building import HeatStep
+
+SCALE_MIN = 1e-6
+"""Remaining share of old heat below which offers are rescaled, so that no float underflows."""
 
 
 class HeatPlan(NamedTuple):
@@ -43,12 +47,28 @@ def schedule_heating(
         preheat: whether heat may be produced early if that is cheaper.
     """
     wanted = _buy_heat(heat_uwh, steps, net_wh, markets) if preheat else [0] * len(steps)
+    return simulate_heating(heat_uwh, steps, wanted)
+
+
+def simulate_heating(
+    heat_uwh: int, steps: Sequence[HeatStep], wanted_wh: Sequence[int]
+) -> HeatPlan:
+    """Return the energies nearest to `wanted_wh` that the comfort band and the power allow."""
     energy, early = [], []
-    for step, wanted_wh in zip(steps, wanted, strict=True):
+    for step, wanted in zip(steps, wanted_wh, strict=True):
+        gain_uwh, demand_uwh, kept, kept_of, top_uwh, max_wh = step
+        heat_uwh -= demand_uwh
+        used_wh = -(heat_uwh // gain_uwh) if heat_uwh < 0 else 0
         # One Wh more than needed only stems from rounding up.
-        early.append(wanted_wh if wanted_wh > step.needed_wh(heat_uwh) + 1 else 0)
-        energy.append(step.draw_wh(heat_uwh, early[-1]))
-        heat_uwh = step.advance(heat_uwh, energy[-1])
+        if wanted > used_wh + 1:
+            used_wh = max(used_wh, min(wanted, (top_uwh * kept_of // kept - heat_uwh) // gain_uwh))
+            early.append(wanted)
+        else:
+            early.append(0)
+        used_wh = used_wh if used_wh < max_wh else max_wh  # noqa: FURB136 - `min` is slower
+        energy.append(used_wh)
+        heat_uwh = (heat_uwh + used_wh * gain_uwh) * kept // kept_of
+        heat_uwh = heat_uwh if heat_uwh < top_uwh else top_uwh  # noqa: FURB136
     return HeatPlan(tuple(energy), tuple(early))
 
 
@@ -58,54 +78,39 @@ def _buy_heat(
     """Cover each slot's missing heat from the cheapest slot up to it; return each slot's Wh.
 
     The cost of heat is the price, divided by the COP and by the share of the heat that is left when
-    it is needed. A slot is eligible while it has power to spare and the building stays within the
-    comfort band in between. Prices rise with the energy drawn in a slot, so these successive
-    cheapest paths give the optimum of the linear program, apart from rounding. Ours.
+    it is needed. As in `schedule_store`, the cheapest offers are taken when the building would get
+    too cold, and the dearest are dropped when they would overheat it. That gives the optimum of the
+    linear program, apart from rounding. Ours.
     """
     used = [0] * len(steps)
-    offers = [
-        _list_offers(market, net, step.max_wh)
-        for market, net, step in zip(markets, net_wh, steps, strict=True)
-    ]
-    shares = [step.kept / step.kept_of for step in steps]
-    levels: list[float] = []
-    level: float = heat_uwh
-    for now, step in enumerate(steps):
-        levels.append(min(step.top_uwh, (level - step.demand_uwh) * shares[now]))
-        while levels[now] < 0:
-            source, lowest_cost, source_wh = -1, math.inf, 0
-            left, room_uwh = 1.0, math.inf  # Both refer to the heat at the end of slot `now`.
-            for number in range(now, -1, -1):
-                if number < now:
-                    room_uwh = min(room_uwh, (step.top_uwh - levels[number]) * left)
-                left *= shares[number]
-                gain_uwh = steps[number].gain_uwh * left
-                if room_uwh < gain_uwh or gain_uwh < 1:
-                    break
-                if offers[number] and (cost := offers[number][-1][0] / gain_uwh) < lowest_cost:
-                    source, lowest_cost = number, cost
-                    source_wh = int(min(room_uwh / gain_uwh, math.ceil(-levels[now] / gain_uwh)))
-            if source < 0:
-                break  # The heat pump is too weak, and the building cools down.
-            price, offered_wh = offers[source].pop()
-            if source_wh < offered_wh:
-                offers[source].append((price, offered_wh - source_wh))
-            energy_wh = min(source_wh, offered_wh)
-            used[source] += energy_wh
-            added_uwh = float(energy_wh * steps[source].gain_uwh)
-            for number in range(source, now + 1):
-                added_uwh *= shares[number]
-                levels[number] += added_uwh
-        level = levels[now]
+    # An offer is (cost, -slot, heat per Wh, Wh). All heat decays alike, so the order never changes,
+    # and one factor converts every offer's heat to that which is left now.
+    offers: list[tuple[float, int, float, int]] = []
+    level_uwh, open_uwh, scale = float(heat_uwh), 0.0, 1.0
+    for now, (gain_uwh, demand_uwh, kept, kept_of, top_uwh, max_wh) in enumerate(steps):
+        if scale < SCALE_MIN:
+            offers = [(c / scale, s, h * scale, wh) for c, s, h, wh in offers if h * scale >= 1]
+            scale = 1.0
+        heat, share = gain_uwh / scale, kept / kept_of
+        for price, energy_wh in markets[now].take_steps(net_wh[now], max_wh):
+            insort(offers, (price / heat, -now, heat, energy_wh))
+        scale *= share
+        open_uwh = (open_uwh + max_wh * gain_uwh) * share
+        level_uwh = min(top_uwh, (level_uwh - demand_uwh) * share)
+        while level_uwh < 0 and offers:  # Without offers, the heat pump is too weak.
+            cost, slot, heat, energy_wh = offers.pop(0)
+            if (needed_wh := math.ceil(-level_uwh / (heat * scale))) < energy_wh:
+                offers.insert(0, (cost, slot, heat, energy_wh - needed_wh))
+                energy_wh = needed_wh
+            used[-slot] += energy_wh
+            level_uwh += energy_wh * heat * scale
+            open_uwh -= energy_wh * heat * scale
+        while level_uwh + open_uwh > top_uwh and offers:
+            cost, slot, heat, energy_wh = offers.pop()
+            open_uwh -= energy_wh * heat * scale
+            if (room_uwh := top_uwh - level_uwh - open_uwh) > 0:
+                energy_wh = min(energy_wh, int(room_uwh / (heat * scale)))
+                offers.append((cost, slot, heat, energy_wh))
+                open_uwh += energy_wh * heat * scale
+                break
     return used
-
-
-def _list_offers(market: SlotMarket, net_wh: int, max_wh: int) -> list[tuple[int, int]]:
-    """Return a slot's merit order up to `max_wh` as (price, Wh), with the cheapest entry last."""
-    offers = []
-    for price, energy_wh in market.steps(net_wh):
-        part_wh = max_wh if energy_wh is None else min(max_wh, energy_wh)
-        if part_wh:
-            offers.append((price, part_wh))
-            max_wh -= part_wh
-    return offers[::-1]

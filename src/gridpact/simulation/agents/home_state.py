@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
-from gridpact.operations.agents.storage import storage_of, storage_of_vehicle
+from gridpact.core.model.assets import Shortfall
+from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide
+from gridpact.operations.agents.storage import missing_cell_wh, storage_of, storage_of_vehicle
 from gridpact.simulation.agents.building import Building
 
 if TYPE_CHECKING:
@@ -110,11 +111,10 @@ class HomeState:
 
         A car that is overdue is expected an hour later.
         """
-        changed = False
+        changed, end_s = False, self.row.at(self.next_s).end_s
         for parked in self.parked:
             if parked.actual is None:
                 continue
-            end_s = self.row.at(self.next_s).end_s
             if parked.actual.arrival_s < end_s:
                 parked.stay, parked.actual, changed = parked.actual, None, True
                 stored_uwh = parked.storage.level_uwh(parked.stay.arrival_wh)
@@ -125,6 +125,30 @@ class HomeState:
                 departure_s = max(parked.stay.departure_s, arrival_s + SECONDS_PER_HOUR)
                 parked.stay = replace(parked.stay, arrival_s=arrival_s, departure_s=departure_s)
         return changed
+
+    def pass_deadlines(self, *, ends_day: bool) -> list[Shortfall]:
+        """Remove the windows and stays that have ended; return the energy that was missing."""
+        now_s, battery, missing = self.next_s, self.home.battery, []
+        for run in self.runs:
+            if run.window.end_s <= now_s:
+                missing.append((run.load.name, run.window.end_s, run.remaining_wh))
+                self.missed_wh += run.remaining_wh
+        for parked in self.parked:
+            if parked.stay.departure_s <= now_s:
+                vehicle, needed_uwh = parked.vehicle, parked.needed_uwh
+                missing_wh = missing_cell_wh(parked.storage, parked.stored_uwh, needed_uwh)
+                missing.append((vehicle.name, parked.stay.departure_s, missing_wh))
+                self.missed_wh += ceil_divide(missing_wh * PERMILLE, vehicle.charge_permille)
+                if parked.stay.usual is not None:
+                    self.carried_uwh[vehicle.name] = parked.stored_uwh - needed_uwh
+        if ends_day and battery is not None and self.storage is not None:
+            due_uwh = self.storage.level_uwh(battery.stored_final_wh)
+            missing_wh = missing_cell_wh(self.storage, self.stored_uwh, due_uwh)
+            missing.append(("battery", now_s, missing_wh))
+        self.runs = [run for run in self.runs if run.window.end_s > now_s]
+        self.parked = [parked for parked in self.parked if parked.stay.departure_s > now_s]
+        name = self.home.participant_id
+        return [Shortfall(name, asset, due_s, wh) for asset, due_s, wh in missing if wh]
 
     def sum_unfinished_wh(self, until_s: int | None = None) -> tuple[int, int, int]:
         """Return the electricity still owed to cars, deferrable loads and a cold building.

@@ -6,23 +6,30 @@ interruptible loads are left to the planning strategy.
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from functools import partial
-from operator import attrgetter
-from typing import TYPE_CHECKING, NamedTuple
+from bisect import bisect_left, bisect_right
+from functools import lru_cache, partial
+from operator import attrgetter, itemgetter, sub
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from gridpact.core.model.assets import Planning, Window, room_wh, whole_slots
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.operations.agents.slot_costs import SlotMarket
+from gridpact.operations.agents.slot_costs import LocalMarket, SlotMarket
 from gridpact.operations.agents.storage import floors_uwh
 from gridpact.simulation.agents.heating import HeatPlan, schedule_heating
-from gridpact.simulation.agents.horizon import DeferrableLoad, HomeBattery, Horizon, ParkedVehicle
+from gridpact.simulation.agents.horizon import (
+    DeferrableLoad,
+    HomeBattery,
+    HomeHeating,
+    Horizon,
+    ParkedVehicle,
+)
 from gridpact.simulation.agents.loads import (
     best_run,
     choose_flexible_wh,
     slot_limits_wh,
 )
 from gridpact.simulation.agents.local_prices import build_local_markets, spread_start
+from gridpact.simulation.agents.peak_pricing import cap_market
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -30,10 +37,12 @@ if TYPE_CHECKING:
     from gridpact.core.model import Slot
     from gridpact.core.model.assets import PlanPrices
     from gridpact.operations.agents.slot_costs import SlotOutlook
+    from gridpact.simulation.agents.building import HeatStep
     from gridpact.simulation.agents.home_state import HomeState, VehicleStay
     from gridpact.simulation.agents.horizon import Key
     from gridpact.simulation.agents.import_limits import ImportLimiter
     from gridpact.simulation.agents.loads import Start
+    from gridpact.simulation.agents.peak_pricing import PeakPrice
 
 
 class Foresight(NamedTuple):
@@ -47,37 +56,74 @@ class Foresight(NamedTuple):
     heating: HeatPlan
 
 
-def build_horizon(
+class Expectations(NamedTuple):
+    """A home's forecast and prices for T slots."""
+
+    slots: Sequence[Slot]
+    net_wh: Sequence[int]
+    markets: list[SlotMarket]
+    leftover_micro_per_kwh: int
+    day_ends: Sequence[int]
+    """Slot counts after which the battery's final level is due."""
+
+    def skip(self, count: int) -> Expectations:
+        """Return the expectations without their first slots."""
+        slots, net_wh, markets, leftover, day_ends = self
+        day_ends = [end - count for end in day_ends if end > count]
+        return Expectations(slots[count:], net_wh[count:], markets[count:], leftover, day_ends)
+
+
+def build_markets(
     state: HomeState,
     slots: Sequence[Slot],
     net_wh: Sequence[int],
     prices: PlanPrices,
-    day_ends: Sequence[int],
-    outlooks: Mapping[int, SlotOutlook] | None = None,
-    *,
-    limiter: ImportLimiter | None = None,
-) -> Foresight:
-    """Build a horizon of T slots from the validated arguments of `HomePlanner.plan`."""
-    markets = [
-        SlotMarket(buy, sell, state.export_max_wh(slot))
-        for buy, sell, slot in zip(
-            prices.buy_micro_per_kwh, prices.sell_micro_per_kwh, slots, strict=True
-        )
-    ]
-    base = list(net_wh)
-    choose: Callable[[Sequence[Start]], Start] = min
+    outlooks: Mapping[int, SlotOutlook],
+) -> list[SlotMarket]:
+    """Return the cost of a home's exchange in each slot."""
+    markets = _build_tariff_markets(prices, tuple(map(state.export_max_wh, slots)))
     if outlooks:
-        local = build_local_markets(state.home, slots, net_wh, markets, outlooks)
-        markets, choose = list(local), partial(spread_start, net_wh=base, markets=local)
-    end_s = slots[-1].end_s
+        return list(build_local_markets(state.home, slots, net_wh, markets, outlooks))
+    return markets
+
+
+@lru_cache(maxsize=16)  # All homes of a street have the same tariffs.
+def _build_tariff_markets(
+    prices: PlanPrices, export_max_wh: tuple[int | None, ...]
+) -> list[SlotMarket]:
+    return list(map(SlotMarket, prices.buy_micro_per_kwh, prices.sell_micro_per_kwh, export_max_wh))
+
+
+def build_horizon(
+    state: HomeState,
+    expected: Expectations,
+    limiter: ImportLimiter | None,
+    peak: PeakPrice | None,
+    cap_w: int | None,
+) -> Foresight:
+    """Build a horizon of T slots, in which devices keep the import below `cap_w` if they can."""
+    slots, net_wh, markets, leftover, day_ends = expected
+    base, end_s, capped = list(net_wh), slots[-1].end_s, []
+    if cap_w is not None:
+        caps_wh = (cap_w * slot.length_s // SECONDS_PER_HOUR for slot in slots)
+        capped = list(map(cap_market, markets, caps_wh))
+    choose: Callable[[Sequence[Start]], Start] = min
+    later: int | None = leftover
+    if state.home.planning is Planning.PLAIN:
+        choose, later = itemgetter(0), None
+    elif isinstance(markets[0], LocalMarket):
+        choose = partial(spread_start, net_wh=base, markets=cast("list[LocalMarket]", markets))
     state.look_ahead(end_s)
-    flexible, disutility_pico = _schedule_flexible_loads(state, slots, base, markets)
-    heating = _schedule_heat_pump(state, slots, base, markets, limiter)
-    runs = _place_runs(state, slots, base, markets, prices.leftover_micro_per_kwh, choose)
+    flexible, disutility_pico = _schedule_flexible_loads(state, slots, base, capped or markets)
+    heating = _schedule_heat_pump(state, slots, base, capped or markets, limiter)
+    heat_plan = HeatPlan((), ()) if heating is None else heating.plan
+    runs = _place_runs(state, slots, base, capped or markets, later, choose)
+    # All devices compete for the peak, but shares of an import limit rest on the heat pump's plan.
+    is_heating_open = peak is not None and not (limiter and limiter.has_heat_pump)
     horizon = Horizon(
         base_wh=base,
         markets=markets,
-        leftover_micro_per_kwh=prices.leftover_micro_per_kwh,
+        leftover_micro_per_kwh=leftover,
         battery=_build_battery(state, slots, day_ends),
         loads=_list_interruptible_loads(state, slots),
         vehicles=[
@@ -86,34 +132,38 @@ def build_horizon(
             if parked.stay.arrival_s < end_s
         ],
         fixed_pico=disutility_pico,
+        slots=slots,
+        peak=peak,
+        capped=capped,
+        heating=heating if is_heating_open else None,
     )
     if limiter is not None:
-        horizon = limiter.limit_horizon(slots, horizon, heating.energy_wh)
-    return Foresight(horizon, flexible, runs, heating)
+        horizon = limiter.limit_horizon(slots, horizon, heat_plan.energy_wh)
+    return Foresight(horizon, flexible, runs, heat_plan)
 
 
 def _schedule_heat_pump(
     state: HomeState,
     slots: Sequence[Slot],
     base: list[int],
-    markets: list[SlotMarket],
+    markets: Sequence[SlotMarket],
     limiter: ImportLimiter | None,
-) -> HeatPlan:
+) -> HomeHeating | None:
     """Schedule the heat pump on the weather forecast; subtract it from the net energy `base`."""
     building = state.building
     if building is None:
-        return HeatPlan((), ())
-    steps = [building.describe(slot, slots[0].start_s) for slot in slots]
+        return None
+    steps: Sequence[HeatStep] = building.describe_all(state.row, slots, forecast=True).steps
     if limiter is not None:
         steps = limiter.limit_heating(slots, steps, base)
-    preheat = state.home.planning is not Planning.SELF_CONSUMPTION
-    heating = schedule_heating(building.heat_uwh, steps, base, markets, preheat=preheat)
-    base[:] = [left - used for left, used in zip(base, heating.energy_wh, strict=True)]
-    return heating
+    preheat = state.home.planning.plans_storage
+    plan = schedule_heating(building.heat_uwh, steps, base, markets, preheat=preheat)
+    base[:] = map(sub, base, plan.energy_wh)
+    return HomeHeating(building.heat_uwh, steps, plan)
 
 
 def _schedule_flexible_loads(
-    state: HomeState, slots: Sequence[Slot], base: list[int], markets: list[SlotMarket]
+    state: HomeState, slots: Sequence[Slot], base: list[int], markets: Sequence[SlotMarket]
 ) -> tuple[list[int], int]:
     """Subtract flexible loads from the net energy `base`; return their Wh and disutility."""
     used = [0] * len(base)
@@ -131,8 +181,8 @@ def _place_runs(
     state: HomeState,
     slots: Sequence[Slot],
     base: list[int],
-    markets: list[SlotMarket],
-    leftover: int,
+    markets: Sequence[SlotMarket],
+    leftover: int | None,
     choose: Callable[[Sequence[Start]], Start],
 ) -> dict[Key, list[int]]:
     """Schedule non-interruptible loads by deadline; subtract them from the net energy `base`."""
@@ -151,7 +201,7 @@ def _place_runs(
             energy_wh=run.remaining_wh,
             full_wh=[power_w * slot.length_s // SECONDS_PER_HOUR for slot in slots],
             started=run.started,
-            later_nano=leftover * run.remaining_wh if fits_later else None,
+            later_nano=leftover * run.remaining_wh if fits_later and leftover is not None else None,
             choose=choose,
         )
         if used is not None:
@@ -179,16 +229,23 @@ def _build_vehicle(state: HomeState, parked: VehicleStay, slots: Sequence[Slot])
     """Return a vehicle's limits and minimum charge levels, also if it leaves after the horizon."""
     stay, vehicle = parked.stay, parked.vehicle
     ahead = [*slots, *state.row.until(slots[-1].end_s, stay.departure_s)]
-    charge = slot_limits_wh(stay.window, vehicle.charge_w, ahead)
-    due_uwh = [0] * len(ahead)
-    due_uwh[bisect_left(ahead, stay.departure_s, key=attrgetter("end_s"))] = parked.needed_uwh
+    last = bisect_left(ahead, stay.departure_s, key=attrgetter("end_s"))
+    first = max(0, bisect_right(ahead, stay.arrival_s, hi=last + 1, key=attrgetter("start_s")) - 1)
+    at_home, window = ahead[first : last + 1], stay.window
+    charge_wh = slot_limits_wh(window, vehicle.charge_w, at_home)
+    due_uwh = [0] * (last - first) + [parked.needed_uwh]
+
+    def pad(values: list[int]) -> list[int]:
+        return ([0] * first + values + [0] * len(slots))[: len(slots)]
+
     return ParkedVehicle(
         key=parked.key,
         storage=parked.storage,
         stored_uwh=parked.stored_uwh,
-        charge_limit_wh=charge[: len(slots)],
-        discharge_limit_wh=slot_limits_wh(stay.window, vehicle.discharge_w, slots),
-        floor_uwh=floors_uwh([parked.storage] * len(ahead), charge, due_uwh)[: len(slots)],
+        span=slice(first, min(last + 1, len(slots))),
+        charge_limit_wh=pad(charge_wh),
+        discharge_limit_wh=slot_limits_wh(window, vehicle.discharge_w, slots),
+        floor_uwh=pad(floors_uwh([parked.storage] * len(at_home), charge_wh, due_uwh)),
         needed_uwh=parked.needed_uwh,
         stays_on=stay.departure_s > slots[-1].end_s,
     )
@@ -198,9 +255,9 @@ def _build_battery(
     state: HomeState, slots: Sequence[Slot], day_ends: Sequence[int]
 ) -> HomeBattery | None:
     battery = state.home.battery
-    storages = [storage for slot in slots if (storage := state.storage_in(slot)) is not None]
     if battery is None:
         return None
+    storages = [storage for slot in slots if (storage := state.storage_in(slot)) is not None]
     due_uwh = [0] * len(slots)
     for end in day_ends:
         due_uwh[end - 1] = storages[0].level_uwh(battery.stored_final_wh)

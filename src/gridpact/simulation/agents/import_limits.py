@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model.grid_terms import DEVICE_MIN_W, list_controllable_w
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR
-from gridpact.operations.agents.storage import floors_uwh, step
+from gridpact.operations.agents.storage import floors_uwh
 from gridpact.simulation.agents.loads import slot_limits_wh
 
 if TYPE_CHECKING:
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from gridpact.core.model.assets import Home
     from gridpact.core.model.grid_terms import LimitSchedule
     from gridpact.simulation.agents.building import HeatStep
-    from gridpact.simulation.agents.delivery import Dispatch
     from gridpact.simulation.agents.home_state import HomeState
     from gridpact.simulation.agents.horizon import Horizon, ParkedVehicle
 
@@ -48,7 +47,7 @@ def compute_limit_w(home: Home) -> int:
 
 @dataclass(frozen=True, slots=True)
 class ImportLimiter:
-    """Applies the grid operator's limits to the plans and the delivery of one home."""
+    """Applies the grid operator's limits to the plans of one home."""
 
     state: HomeState
     schedule: LimitSchedule
@@ -56,10 +55,10 @@ class ImportLimiter:
     """The home's limit if that of a single device is `DEVICE_MIN_W`."""
 
     def limit_heating(
-        self, slots: Sequence[Slot], steps: list[HeatStep], net_wh: Sequence[int]
-    ) -> list[HeatStep]:
+        self, slots: Sequence[Slot], steps: Sequence[HeatStep], net_wh: Sequence[int]
+    ) -> Sequence[HeatStep]:
         """Lower the heat pump's planned power to the announced limit plus the forecast surplus."""
-        if not self._has_heat_pump:
+        if not self.has_heat_pump:
             return steps
         return [
             heat if room_wh is None else heat._replace(max_wh=min(heat.max_wh, room_wh))
@@ -70,7 +69,7 @@ class ImportLimiter:
         self, slots: Sequence[Slot], horizon: Horizon, heat_pump_wh: Sequence[int]
     ) -> Horizon:
         """Give the room that the heat pump leaves to the cars, and their rest to the battery."""
-        pump_wh = heat_pump_wh if self._has_heat_pump else [0] * len(slots)
+        pump_wh = heat_pump_wh if self.has_heat_pump else [0] * len(slots)
         others_wh = [net + used for net, used in zip(horizon.base_wh, pump_wh, strict=True)]
         room_wh = [
             None if room is None else max(0, room - used)
@@ -89,38 +88,6 @@ class ImportLimiter:
                 max_wh = min(storages[number].charge_max_wh, max(rest_wh, horizon.base_wh[number]))
                 storages[number] = replace(storages[number], charge_max_wh=max_wh)
         return replace(horizon, battery=replace(horizon.battery, storages=storages))
-
-    def cut(self, devices: Dispatch, slot: Slot) -> bool:
-        """Cut battery, cars and heat pump in place, in that order; return whether a car was cut."""
-        limit_wh = self._find_limit_wh(self.schedule.actual_w, slot)
-        if limit_wh is None:
-            return False
-        state = self.state
-        cars = [
-            parked
-            for parked in state.parked
-            if parked.vehicle.charge_w > DEVICE_MIN_W and parked.key in devices.vehicles
-        ]
-        battery_wh = devices.battery.charged_wh if self._has_battery else 0
-        cars_wh = sum(devices.vehicles[parked.key].charged_wh for parked in cars)
-        pump_wh = devices.heat_pump_wh if self._has_heat_pump else 0
-        excess_wh = min(battery_wh + cars_wh + pump_wh, -devices.net_wh) - limit_wh
-        if excess_wh <= 0:
-            return False
-        devices.net_wh += excess_wh
-        if battery_wh and (storage := state.storage_in(slot)) is not None:
-            devices.battery = step(storage, state.stored_uwh, max(0, battery_wh - excess_wh))
-            excess_wh -= battery_wh - devices.battery.charged_wh
-        cuts_cars = bool(excess_wh and cars_wh)
-        # The car that leaves last has the most time to catch up.
-        for parked in sorted(cars, key=attrgetter("stay.departure_s"), reverse=True):
-            charged_wh = devices.vehicles[parked.key].charged_wh
-            if cut_wh := min(excess_wh, charged_wh):
-                rest_wh = charged_wh - cut_wh
-                devices.vehicles[parked.key] = step(parked.storage, parked.stored_uwh, rest_wh)
-                excess_wh -= cut_wh
-        devices.heat_pump_wh -= excess_wh
-        return cuts_cars
 
     def _share_among_cars(
         self, slots: Sequence[Slot], vehicles: list[ParkedVehicle], room_wh: list[int | None]
@@ -162,20 +129,22 @@ class ImportLimiter:
 
     def _list_room_wh(self, slots: Sequence[Slot], net_wh: Sequence[int]) -> list[int | None]:
         """Return each slot's announced limit plus the surplus, or None where there is no limit."""
-        limits_wh = (self._find_limit_wh(self.schedule.announced_w, slot) for slot in slots)
+        limits_wh = (self.find_limit_wh(self.schedule.announced_w, slot) for slot in slots)
         return [
             None if limit_wh is None else limit_wh + max(0, net)
             for limit_wh, net in zip(limits_wh, net_wh, strict=True)
         ]
 
-    def _find_limit_wh(self, powers_w: dict[int, int], slot: Slot) -> int | None:
+    def find_limit_wh(self, powers_w: dict[int, int], slot: Slot) -> int | None:
+        """Return the home's limit in a slot of a schedule, or None if the slot has none."""
         power_w = powers_w.get(slot.start_s)
         if power_w is None:
             return None
         return self.limit_w * power_w * slot.length_s // (DEVICE_MIN_W * SECONDS_PER_HOUR)
 
     @property
-    def _has_heat_pump(self) -> bool:
+    def has_heat_pump(self) -> bool:
+        """Whether the limits apply to the home's heat pump."""
         pump = self.state.home.heat_pump
         return pump is not None and pump.power_w > DEVICE_MIN_W
 

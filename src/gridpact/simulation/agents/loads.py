@@ -7,6 +7,8 @@ costs the selling price, and the rest costs the buying price. Batteries are not 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from heapq import heapify, heappop, heappush
+from itertools import compress, count
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.units import PICO_PER_NANO, SECONDS_PER_HOUR, ceil_divide
@@ -22,9 +24,12 @@ if TYPE_CHECKING:
 def slot_limits_wh(window: Window, power_w: int, slots: Sequence[Slot]) -> list[int]:
     """Return the maximum energy in each slot at this power, limited to the window."""
     limits = [0] * len(slots)
+    if not power_w:
+        return limits
     first = bisect_right(slots, window.start_s, key=_end_s)
     last = bisect_left(slots, window.end_s, key=_start_s)
-    for number in range(first, last):
+    limits[first:last] = [power_w * slot.length_s // SECONDS_PER_HOUR for slot in slots[first:last]]
+    for number in (first, last - 1) if first < last else ():
         slot = slots[number]
         limits[number] = power_w * window.overlap_s(slot.start_s, slot.end_s) // SECONDS_PER_HOUR
     return limits
@@ -63,23 +68,25 @@ def fill_cheapest(
     Returns:
         The energy per slot. Its sum is below `due_wh` only if the limits allow no more.
     """
-    parts: list[tuple[int, int, int]] = []
-    for number, (net, market, limit) in enumerate(zip(net_wh, markets, limits_wh, strict=True)):
-        left = limit
-        for price, energy in market.steps(net) if limit else ():
-            part = left if energy is None else min(left, energy)
-            parts.append((price, number, part))
-            left -= part
-            if not left:
-                break
-    parts.sort()
+    # The heap holds the next step of each slot, because most of the dearer ones are never needed.
+    heap = []
+    for number in compress(count(), limits_wh if most_wh else ()):
+        steps = markets[number].steps(net_wh[number])
+        price, step_wh = next(steps)
+        heap.append((price, number, step_wh, steps))
+    heapify(heap)
     used = [0] * len(net_wh)
     scheduled_wh = 0
-    for price, number, part in parts:
-        goal = most_wh if price < early_micro_per_kwh else due_wh
-        amount_wh = min(part, goal - scheduled_wh)
-        if amount_wh <= 0:
+    while heap:
+        price, number, step_wh, steps = heappop(heap)
+        missing_wh = (most_wh if price < early_micro_per_kwh else due_wh) - scheduled_wh
+        if missing_wh <= 0:
             break
+        amount_wh = min(limits_wh[number] - used[number], missing_wh)
+        if step_wh is not None and step_wh < amount_wh:
+            amount_wh = step_wh
+            price, step_wh = next(steps)
+            heappush(heap, (price, number, step_wh, steps))
         used[number] += amount_wh
         scheduled_wh += amount_wh
     return used

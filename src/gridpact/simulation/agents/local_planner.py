@@ -53,7 +53,8 @@ def _schedule_vehicle(
         wear_micro_per_kwh=0,
         useful_uwh=vehicle.needed_uwh,
     )
-    return schedule_store(store, surplus_wh, horizon.markets, horizon.leftover_micro_per_kwh)
+    markets = horizon.capped or horizon.markets
+    return schedule_store(store, surplus_wh, markets, horizon.leftover_micro_per_kwh)
 
 
 def _schedule_battery(horizon: Horizon, surplus_wh: Sequence[int]) -> list[int]:
@@ -76,4 +77,5 @@ def _schedule_battery(horizon: Horizon, surplus_wh: Sequence[int]) -> list[int]:
         battery.wear_micro_per_kwh,
         useful_uwh=battery.storages[0].max_uwh,
     )
-    return schedule_store(store, surplus_wh, horizon.markets, horizon.leftover_micro_per_kwh)
+    markets = horizon.capped or horizon.markets
+    return schedule_store(store, surplus_wh, markets, horizon.leftover_micro_per_kwh)

@@ -19,7 +19,8 @@ from gridpact.core.model.wall_clock import as_long_as
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.units import PPM, SECONDS_PER_DAY
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.operations.agents.slot_costs import SlotOutlook, build_tiers
+from gridpact.operations.agents.slot_costs import SlotOutlook, Tier, build_tiers
+from gridpact.simulation.agents.forecast_risk import find_past_columns
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -28,8 +29,6 @@ if TYPE_CHECKING:
     from gridpact.core.model.assets import Home
     from gridpact.core.quantize import IntArray
 
-MEMORY_DAYS = 7
-"""Number of past days that count, each as one equally likely case."""
 OFFSET_MAX_MICRO_PER_KWH = 100
 """Bound on the surcharge that breaks ties: a hundredth of a cent per kWh. It is never billed."""
 
@@ -92,41 +91,41 @@ class LocalShares:
         known, clock = self._profiles.history + first, self._clock
         targets = np.arange(known, known + forecast_wh.shape[1])
         times = (clock.start_s[targets] % SECONDS_PER_DAY // self._slot_length_s).tolist()
-        columns = self._find_past_columns(targets, known)
+        columns = find_past_columns(self._profiles, targets)
         buy_wh, sell_wh = (
             as_long_as(shares_wh, clock.length_s[columns], clock.length_s[targets, None]).tolist()
             for shares_wh in self._compute_shares(rows, absent, columns, metered_wh)
         )
         windfall_wh = self._compute_windfalls(rows, columns, targets, forecast_wh).tolist()
         outlooks: dict[int, dict[int, SlotOutlook]] = {row: {} for row in rows}
+        fees = self.fees_micro_per_kwh.tolist()
+        no_tiers: tuple[Tier, ...] = ()
         for number, past in enumerate(columns.tolist()):
             tariff = self._prices[first + number]
             start_s = self._profiles.slots[first + number].start_s
             savings, markups = self._expect_margins(first + number, past)
             retail, feed_in = tariff.retail_micro_per_kwh, tariff.feed_in_micro_per_kwh
+            exporters = self._battery_rows.union(
+                np.flatnonzero(forecast_wh[:, number] > 0).tolist()
+            )
             for home, row in enumerate(rows):
-                cases = zip(windfall_wh[home][number], buy_wh[home][number], savings, strict=True)
-                discounts = []
-                for own_wh, share_wh, saving in cases:
-                    # Own surplus comes first and costs the feed-in price; the share follows it.
-                    discounts += [(own_wh, min(0, feed_in - retail - saving))]
-                    discounts += [(own_wh + share_wh, saving)]
-                extras = zip(sell_wh[home][number], markups, strict=True)
-                outlooks[row][start_s] = SlotOutlook(
-                    build_tiers(retail, discounts, len(past)),
-                    build_tiers(feed_in, extras, len(past)),
-                    self._offsets[row][times[number]],
-                )
+                owns_wh, shares_wh = windfall_wh[home][number], buy_wh[home][number]
+                purchases = sales = no_tiers
+                if any(owns_wh) or (any(savings) and any(shares_wh)):
+                    discounts = []
+                    for own_wh, share_wh, saving in zip(owns_wh, shares_wh, savings, strict=True):
+                        margin = min(0, saving + fees[row])
+                        # Own surplus comes first and costs the feed-in price; the share follows it.
+                        if own_wh:
+                            discounts.append((own_wh, min(0, feed_in - retail - margin)))
+                        discounts.append((own_wh + share_wh, margin))
+                    purchases = build_tiers(retail, discounts, len(past))
+                if any(markups) and row in exporters:
+                    extras = zip(sell_wh[home][number], markups, strict=True)
+                    sales = build_tiers(feed_in, extras, len(past))
+                offset = self._offsets[row][times[number]]
+                outlooks[row][start_s] = SlotOutlook(purchases, sales, offset)
         return outlooks
-
-    def _find_past_columns(self, targets: IntArray, known: int) -> IntArray:
-        """Return the profile's columns at the targets' times on past days; shape (slots, days)."""
-        days: list[IntArray] = []
-        earlier = self._clock.last_known(targets, 1, known)
-        while len(days) < MEMORY_DAYS and (earlier >= 0).all():
-            days.append(earlier)
-            earlier = self._clock.days_before(earlier, 1)
-        return np.array(days, np.int64).reshape(len(days), len(targets)).T
 
     def _compute_windfalls(
         self, rows: list[int], columns: IntArray, targets: IntArray, forecast_wh: IntArray

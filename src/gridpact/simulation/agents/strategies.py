@@ -6,12 +6,14 @@ Each returns an `ScheduleOutcome` of the exact integer steps; fractional LP solu
 
 from __future__ import annotations
 
+from operator import sub
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.core.quantize import round_half_even
 from gridpact.core.units import PPM, QUANTITY_MAX, ceil_divide
+from gridpact.simulation.agents.heating import simulate_heating
 from gridpact.simulation.agents.horizon import Choice
 from gridpact.simulation.agents.loads import fill_cheapest, repair_rounding
 
@@ -24,6 +26,25 @@ if TYPE_CHECKING:
 
 WORTHS_MAX = 16
 """Maximum number of price thresholds (values of stored energy) that battery arbitrage tries."""
+
+
+def run_at_once(horizon: Horizon) -> ScheduleOutcome:
+    """Run loads and vehicles as early as possible, and use the battery for self-consumption."""
+    choice = Choice()
+    for load in horizon.loads:
+        choice.loads_wh[load.key] = _fill_earliest(load.limits_wh, load.most_wh)
+    for vehicle in horizon.vehicles:
+        _, most_wh = _charge_range_wh(vehicle)
+        choice.vehicles_wh[vehicle.key] = _fill_earliest(vehicle.charge_limit_wh, most_wh)
+    return horizon.outcome(choice, _follow_surplus)
+
+
+def _fill_earliest(limits_wh: Sequence[int], energy_wh: int) -> list[int]:
+    for number, limit_wh in enumerate(limits_wh):
+        if energy_wh <= limit_wh:
+            return [*limits_wh[:number], energy_wh] + [0] * (len(limits_wh) - number - 1)
+        energy_wh -= limit_wh
+    return list(limits_wh)
 
 
 def self_consumption(horizon: Horizon) -> ScheduleOutcome:
@@ -51,22 +72,20 @@ def place_by_price(horizon: Horizon) -> Choice:
         nonlocal surplus
         used = fill_cheapest(
             surplus,
-            horizon.markets,
+            horizon.capped or horizon.markets,
             limits,
             due_wh=due_wh,
             most_wh=most_wh,
             early_micro_per_kwh=horizon.leftover_micro_per_kwh,
         )
-        surplus = [left - energy for left, energy in zip(surplus, used, strict=True)]
+        surplus = list(map(sub, surplus, used))
         return used
 
     for load in sorted(
         horizon.loads, key=lambda device: (_last_usable_slot(device.limits_wh), device.key)
     ):
         choice.loads_wh[load.key] = place(load.limits_wh, load.due_wh, load.most_wh)
-    for vehicle in sorted(
-        horizon.vehicles, key=lambda device: (_last_usable_slot(device.charge_limit_wh), device.key)
-    ):
+    for vehicle in sorted(horizon.vehicles, key=lambda device: (device.span.stop, device.key)):
         due_wh, most_wh = _charge_range_wh(vehicle)
         choice.vehicles_wh[vehicle.key] = place(vehicle.charge_limit_wh, due_wh, most_wh)
     return choice
@@ -116,6 +135,8 @@ def arbitrage(horizon: Horizon, rule: ScheduleOutcome) -> ScheduleOutcome:
                     wanted.append(left)
                 else:
                     wanted.append(0)
+            for number, capped in enumerate(horizon.capped):
+                wanted[number] = min(wanted[number], surplus_wh[number] + capped.import_max_wh)
             return wanted
 
         candidate = horizon.outcome(choice, decide)
@@ -146,6 +167,10 @@ def optimise_schedule(horizon: Horizon, solver: LinearSolver) -> ScheduleOutcome
     """
     solution = solver.solve(horizon)
     choice = Choice()
+    if (heating := horizon.heating) is not None and solution.heat_pump_wh is not None:
+        # Heat that is rounded away would have to be bought later, perhaps during the peak.
+        heat_wh = _round_to_wh(solution.heat_pump_wh + 0.499, "heat_pump_wh")
+        choice.heating = simulate_heating(heating.heat_uwh, heating.steps, heat_wh)
     for load in horizon.loads:
         energies = _round_to_wh(solution.loads_wh[load.key], "deferrable_wh")
         repair_rounding(energies, load.limits_wh, load.due_wh, load.most_wh)

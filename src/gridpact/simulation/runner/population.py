@@ -5,16 +5,17 @@ Rows are members in scenario order and columns are traded slots. Net energy is p
 
 from __future__ import annotations
 
+from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
+from gridpact.core.errors import invariant
 from gridpact.core.model import Forecasting
 from gridpact.core.model.assets import Planning, PlanOutcome
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.simulation.agents import (
-    HomePlanner,
     LearnedForecast,
     LinearSolver,
     expected_prices,
@@ -22,9 +23,14 @@ from gridpact.simulation.agents import (
     seasonal_path,
 )
 from gridpact.simulation.agents.backtested_forecast import backtested_path
+from gridpact.simulation.agents.fleet import Fleet
+from gridpact.simulation.agents.forecast_risk import estimate_errors_wh
 from gridpact.simulation.agents.local_shares import LocalShares
+from gridpact.simulation.agents.planned_home import PlannedHome
+from gridpact.simulation.agents.planner import HomeControls
+from gridpact.simulation.runner.device_log import DeviceLog
 from gridpact.simulation.runner.market_agents import PhysicalFlows
-from gridpact.simulation.runner.planned_home import PlannedHome
+from gridpact.simulation.runner.peak_prices import PeakPrices
 from gridpact.simulation.scenario import homes_of, parse_zone
 from gridpact.simulation.scenario.grid_terms import build_limit_schedule
 from gridpact.simulation.scenario.homes import build_member_row, list_member_days
@@ -40,9 +46,6 @@ if TYPE_CHECKING:
 Energies: TypeAlias = "Sequence[int] | IntArray"
 """Energy of each member in one slot, in Wh."""
 
-_TARIFF_PLANNERS = (Planning.SELF_CONSUMPTION, Planning.ARBITRAGE, Planning.OPTIMISED)
-"""The planners whose plans do not depend on the market."""
-
 
 class Positions(NamedTuple):
     """Ordered, matched and curtailed energy of all members in one slot."""
@@ -53,6 +56,8 @@ class Positions(NamedTuple):
     """Energy that was matched or needs no counterparty, with the same sign."""
     curtailed_wh: Energies
     """Part of the matched energy that the grid could not carry; never negative."""
+    firm_wh: Energies | None = None
+    """Sales (positive) or purchases before curtailment that are due whatever the meter shows."""
 
 
 class Population:
@@ -60,6 +65,7 @@ class Population:
 
     Args:
         has_market: False in the paired run, in which homes plan by the grid's tariffs alone.
+        keeps_series: whether `log` keeps the devices' values of every slot.
     """
 
     def __init__(
@@ -69,6 +75,7 @@ class Population:
         prices: Sequence[SlotPrices],
         *,
         has_market: bool = True,
+        keeps_series: bool = False,
     ) -> None:
         self.has_market = has_market
         self._scenario, self._profiles, self._prices = scenario, profiles, prices
@@ -83,18 +90,19 @@ class Population:
         for row, member in enumerate(scenario.members):
             if (home := homes.get(member.participant_id)) is not None:
                 slots = build_member_row(scenario, member, profiles.row)
-                self._all_homes[row] = PlannedHome(home, HomePlanner(home, slots, solver, limits))
+                self._all_homes[row] = PlannedHome(home, slots, solver, limits)
             if member.from_day or member.to_day:
                 days = [profiles.days[day] for day in list_member_days(scenario, member)]
                 self._memberships[row] = range(days[0][0], days[-1][1]) if days else range(0)
         self._homes = self._all_homes
         """The homes of those who are members on the current day; no others are simulated."""
-        plans_by_market = Feature.LOCAL_PRICES in MARKETS[scenario.mechanism].lacks
-        self._stores_unsold = np.zeros(len(scenario.members), np.bool_)
-        """Whether a battery reacts to unmatched orders; it does unless the tariffs set its plan."""
-        for row, planned in self._homes.items():
-            is_greedy = planned.home.planning is Planning.SELF_CONSUMPTION
-            self._stores_unsold[row] = plans_by_market or is_greedy
+        self._rows: IntArray = np.array(list(self._homes), np.int64)
+        self._peaks = PeakPrices(scenario, profiles, prices)
+        self._fleet: Fleet | None = None
+        self._controls = {row: HomeControls(home) for row, home in self._homes.items()}
+        self.log = DeviceLog(self._all_homes, len(profiles.slots) if keeps_series else 0)
+        self._stores_unsold = Feature.LOCAL_PRICES in MARKETS[scenario.mechanism].lacks
+        """Whether batteries react to unmatched orders; they do unless tariffs set their plans."""
         devices = {row: home.home for row, home in self._homes.items()}
         self.shares = LocalShares(scenario, profiles, prices, devices, has_market=has_market)
         self._learned: LearnedForecast | None = None
@@ -140,22 +148,31 @@ class Population:
         # Forecasts come from past days, so a former member would go on ordering.
         absent = [row for row, own in self._memberships.items() if first not in own]
         path_wh[absent] = self.naive_wh[absent, today] = 0
-        self._homes = {row: home for row, home in self._all_homes.items() if row not in absent}
+        rows = sorted(self._all_homes.keys() - absent)
+        self._homes = {row: self._all_homes[row] for row in rows}
+        self._rows = np.array(rows, np.int64)
         self.expected_wh[:, today] = path_wh[:, : end - first]
         self._ahead_wh = path_wh
         ahead = self.shares.look_ahead(first, path_wh, self.metered_wh, absent)
         for row, outlooks in ahead.items():
-            self._all_homes[row].planner.outlooks = outlooks
+            self._all_homes[row].outlooks = outlooks
         self.plan_homes(first, end)
 
     def plan_homes(self, first: int, end: int) -> None:
         """Let every home plan the current day; repeated calls use the same forecast."""
+        self._fleet, self._controls = None, {}
         if not self._homes:
             return
         horizon = range(first, first + self._ahead_wh.shape[1])
         has_series = bool(self._scenario.tariff.series)
         prices: dict[int, PlanPrices] = {}
         start_s = self._profiles.slots[first].start_s
+        forecast = cache(partial(self._path_wh, first))
+        errors_wh: dict[int, IntArray] = {}
+        if rows := [row for row, home in self._homes.items() if home.plans_battery]:
+            past_wh = self.expected_wh[:, :first]
+            cases_wh = estimate_errors_wh(self._profiles, rows, past_wh, self._ahead_wh)
+            errors_wh = dict(zip(rows, cases_wh, strict=True))
         for row, home in self._homes.items():
             # A home that leaves must not postpone anything to the day after.
             slots = min(horizon.stop, self._memberships.get(row, horizon).stop) - first
@@ -163,29 +180,35 @@ class Population:
                 tariffs = self._prices[first : first + slots]
                 prices[slots] = expected_prices(tariffs, signed=has_series)
             path_wh = self._ahead_wh[row, :slots].tolist()
-            plan = home.planner.plan(start_s, slots, path_wh, prices[slots], day_ends=[end - first])
-            home.fallback_plans += plan.outcome is not PlanOutcome.AS_ASKED
-            home.planned_wh = plan.net_wh[: end - first]
+            home.errors_wh = errors_wh[row][:, :slots] if row in errors_wh else None
+            home.peak = self._peaks.price_peak(row, home, horizon[:slots], forecast)
+            plan = home.make_plan(start_s, path_wh, prices[slots], [end - first])
+            self.log.fallback_plans[row] += plan.outcome is not PlanOutcome.AS_ASKED
+        self._fleet = Fleet(list(self._homes.values()), self._profiles.slots[first:end])
+        for number, (row, home) in enumerate(self._homes.items()):
+            self._controls[row] = HomeControls(home, self._fleet, number)
+        self.log.begin_day(self._rows)
 
-    def get_planner(self, row: int) -> HomePlanner | None:
-        """Return the planner of a member's home, or None if the member has no devices."""
-        return self._homes[row].planner if row in self._homes else None
+    def get_planner(self, row: int) -> HomeControls | None:
+        """Return the controls of a member's home, or None if the member has no devices."""
+        return self._controls.get(row)
 
     def get_home_state(self, row: int) -> HomeState | None:
         """Return the state of a member's devices, also before it joins and after it leaves."""
-        return self._all_homes[row].planner.state if row in self._all_homes else None
+        home = self._controls.get(row) or self._all_homes.get(row)
+        return None if home is None else home.state
 
-    def list_planners(self, rows: IntArray) -> list[tuple[int, HomePlanner]]:
-        """Return the position in `rows` and the planner of each of these members that has one."""
-        homes = self._homes
-        return [(i, homes[row].planner) for i, row in enumerate(rows.tolist()) if row in homes]
+    def list_planners(self, rows: IntArray) -> list[tuple[int, HomeControls]]:
+        """Return the position in `rows` and the controls of each of these members with devices."""
+        homes = self._controls
+        return [(i, homes[row]) for i, row in enumerate(rows.tolist()) if row in homes]
 
     def movable_runs(self) -> list[tuple[int, Run, Sequence[int]]]:
         """Return (member's row, load, planned Wh) for each non-interruptible load yet to start."""
         runs = [
             (row, run, planned_wh)
-            for row, home in self._homes.items()
-            for run, planned_wh in home.planner.movable_runs()
+            for row, home in self._controls.items()
+            for run, planned_wh in home.movable_runs()
         ]
         self._is_influenced[[row for row, _, _ in runs]] = True  # The caller may move them.
         return runs
@@ -199,7 +222,7 @@ class Population:
         return [
             row
             for row, home in self._all_homes.items()
-            if self._is_influenced[row] or home.home.planning not in _TARIFF_PLANNERS
+            if self._is_influenced[row] or home.home.planning is Planning.LOCAL_MARKET
         ]
 
     def _path_wh(self, first: int, slots: int) -> IntArray:
@@ -212,13 +235,13 @@ class Population:
         return seasonal_path(profiles, self._per_day, season_days, first, slots)
 
     def planned_wh(self, first: int, end: int) -> IntArray:
-        """Return the members' planned net energy for the current day.
+        """Return the members' planned net energy for the current day, before its first slot.
 
         The shape is (members, slots), for the slots in `range(first, end)`.
         """
         planned_wh = self.expected_wh[:, first:end].copy()
         for row, home in self._homes.items():
-            planned_wh[row] = home.planned_wh
+            planned_wh[row] = home.plan.net_wh[: end - first]
         return planned_wh
 
     def orders_wh(self, index: int) -> list[int]:
@@ -229,15 +252,14 @@ class Population:
     def compute_orders_wh(self, index: int) -> IntArray:
         """Return `orders_wh` as an array."""
         expected = self.expected_wh[:, index].copy()
-        start_s = self._profiles.slots[index].start_s
-        for row, home in self._homes.items():
-            expected[row] = home.planner.expected_net_wh(start_s)
+        if (fleet := self._get_fleet(index)) is not None:
+            expected[self._rows] = fleet.anticipate_wh()
         return expected
 
     def read_battery(self, row: int) -> tuple[Battery | None, int]:
         """Return a member's battery and its usable energy in Wh, or None and 0."""
-        home = self._homes.get(row)
-        return (None, 0) if home is None else (home.home.battery, home.planner.stored_uwh // 10**6)
+        home = self._controls.get(row)
+        return (None, 0) if home is None else (home.home.battery, home.stored_uwh // 10**6)
 
     def deliver(
         self, index: int, expected_wh: Energies, positions: Positions | None = None
@@ -251,31 +273,26 @@ class Population:
         """
         column = self._profiles.history + index
         pv_wh, base_load_wh = self._profiles.pv_wh[:, column], self._profiles.load_wh[:, column]
-        ordered_wh, matched_wh, curtailed_wh = (
-            np.zeros((3, len(pv_wh)), np.int64) if positions is None else map(np.asarray, positions)
+        zeros = np.zeros(len(pv_wh), np.int64)
+        ordered_wh, matched_wh, curtailed_wh, firm_wh = (
+            zeros if wh is None else np.asarray(wh) for wh in positions or (None,) * 4
         )
-        # The grid fills an unmatched order at the tariff, which the other plans have allowed for.
-        undelivered_wh = (ordered_wh - matched_wh) * self._stores_unsold
-        is_curtailed = np.count_nonzero(curtailed_wh)
-        if is_curtailed:
-            undelivered_wh += np.where(ordered_wh > 0, curtailed_wh, -curtailed_wh)
-        if np.count_nonzero(undelivered_wh):
-            self._is_influenced |= undelivered_wh != 0
         net_wh = np.subtract(pv_wh, base_load_wh, out=self.metered_wh[:, index])
-        load_wh: list[int] = base_load_wh.tolist()
-        start_s = self._profiles.slots[index].start_s
-        spilled_wh = 0
-        zeros = [0] * len(load_wh)
-        charged_wh, discharged_wh, left_uwh = zeros, zeros.copy(), zeros.copy()
-        generated_wh, unmatched_wh = pv_wh.tolist(), undelivered_wh.tolist()
-        for row, home in self._homes.items():
-            net_wh[row], load_wh[row], battery, home_spilled_wh = home.deliver(
-                start_s, load_wh[row], generated_wh[row], unmatched_wh[row]
-            )
-            charged_wh[row], discharged_wh[row], left_uwh[row], _, _ = battery
-            if home_spilled_wh:
-                spilled_wh += home_spilled_wh
-                self.spilled_wh[row, index] = home_spilled_wh
+        spilled_wh, load_wh, rows = self.spilled_wh[:, index], base_load_wh, self._rows
+        batteries = np.zeros((3, len(pv_wh)), np.int64)
+        is_curtailed = np.count_nonzero(curtailed_wh)
+        if (fleet := self._get_fleet(index)) is not None:
+            undelivered_wh = ordered_wh - matched_wh if self._stores_unsold else zeros
+            if is_curtailed:
+                undelivered_wh = undelivered_wh + np.where(ordered_wh > 0, 1, -1) * curtailed_wh
+                firm_wh = np.sign(firm_wh) * np.maximum(abs(firm_wh) - curtailed_wh, 0)
+            if fleet.devices.batteries.exist:
+                self._is_influenced |= np.logical_or(undelivered_wh, firm_wh)
+            flows = fleet.deliver(net_wh[rows], undelivered_wh[rows], firm_wh[rows])
+            self.log.add(index, flows)
+            net_wh[rows], spilled_wh[rows] = flows.net_wh, flows.spilled_wh
+            batteries[:, rows] = flows.charged_wh, flows.discharged_wh, flows.stored_uwh
+            load_wh = pv_wh - net_wh - spilled_wh - batteries[0] + batteries[1]
         if is_curtailed:
             self._is_influenced |= curtailed_wh != 0
             curtailed_wh = curtailed_wh - self.exempt_wh[:, index]
@@ -283,19 +300,24 @@ class Population:
             over_wh = np.minimum(net_wh - allowed_wh, np.minimum(curtailed_wh, pv_wh))
             over_wh = np.where(ordered_wh > 0, np.maximum(0, over_wh), 0)
             net_wh -= over_wh
-            self.spilled_wh[:, index] += over_wh
-            spilled_wh += int(over_wh.sum())
-            for row, home in self._homes.items():
-                home.spilled_wh += over_wh.item(row)
+            spilled_wh += over_wh
+        charged_wh, discharged_wh, left_uwh = batteries.tolist()
         return PhysicalFlows(
             net_wh.tolist(),
-            load_wh,
-            sum(generated_wh),
+            load_wh.tolist(),
+            int(pv_wh.sum()),
             charged_wh,
             discharged_wh,
             left_uwh,
-            spilled_wh,
+            int(spilled_wh.sum()),
         )
+
+    def _get_fleet(self, index: int) -> Fleet | None:
+        """Return today's homes, if there are any; their next slot must have this index."""
+        if (fleet := self._fleet) is not None:
+            is_next = fleet.slots[fleet.number] is self._profiles.slots[index]
+            invariant(is_next, "the homes were asked for another slot than their next")
+        return fleet
 
     def forecast_errors(self) -> ForecastErrors:
         """Compare the forecasts with the actual profiles."""
@@ -305,5 +327,8 @@ class Population:
 
     def homes(self) -> tuple[HomeResult, ...]:
         """Return the totals of each home's battery, loads and vehicle, sorted by participant."""
-        results = [home.result() for home in self._all_homes.values()]
+        results = [
+            self.log.summarize(row, self._controls.get(row, home).state, self.spilled_wh[row])
+            for row, home in self._all_homes.items()
+        ]
         return tuple(sorted(results, key=lambda result: result.participant_id))

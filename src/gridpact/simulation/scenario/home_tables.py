@@ -39,6 +39,7 @@ PLANNINGS = {
     "arbitrage": Planning.ARBITRAGE,
     "optimised": Planning.OPTIMISED,
     "local_market": Planning.LOCAL_MARKET,
+    "plain": Planning.PLAIN,
 }
 PEAK_PREMIUM = "peak_premium_micro_per_kwh"
 BATTERY_KEYS = {

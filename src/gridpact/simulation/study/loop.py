@@ -121,7 +121,9 @@ class SlotLoop:
         # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         is_metered = self.scenario.settlement is Settlement.METERED
         matched_wh = cleared.ordered_wh if is_metered else cleared.traded_wh
-        positions = Positions(cleared.ordered_wh, matched_wh, cut_wh)
+        positions = Positions(
+            cleared.ordered_wh, matched_wh, cut_wh, None if is_metered else matched_wh
+        )
         delivered = self.population.deliver(index, expected_wh, positions)
 
         in_time, actual = self._values.read_slot(index)

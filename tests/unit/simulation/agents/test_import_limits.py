@@ -82,7 +82,7 @@ def test_limit_follows_the_formula_of_the_decision(cars, pump_w, limit_w):
     assert compute_limit_w(home) == limit_w
 
 
-@pytest.mark.parametrize("planning", list(Planning))
+@pytest.mark.parametrize("planning", sorted(set(Planning) - {Planning.PLAIN}))
 def test_car_charges_early_for_an_announced_limit_and_household_load_is_not_counted(planning):
     _, slots = simulate(
         (2, 3), forecast_wh=-6000, actual_wh=-6000, vehicles=(build_car(20_000),), planning=planning

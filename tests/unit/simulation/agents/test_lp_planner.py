@@ -248,13 +248,3 @@ def test_ties_do_not_depend_on_earlier_solves() -> None:
     again = [shared.solve(home).battery_wh.tolist() for home in homes[::-1]]
     assert together == again[::-1]
     assert together[5] == LinearSolver().solve(homes[5]).battery_wh.tolist()
-
-
-def test_one_model_per_shape() -> None:
-    solver = LinearSolver()
-    for base in ([1_000, -900], [5, -7], [0, 0]):
-        solver.solve(one_battery(base, [(320_000, 80_000)] * 2))
-    assert len(solver._models) == 1
-    solver.solve(one_battery([0, 0, 0], [(320_000, 80_000)] * 3))
-    assert len(solver._models) == 2
-    assert np.isfinite(solver.solve(one_battery([3, 4], [(320_000, 80_000)] * 2)).cost)

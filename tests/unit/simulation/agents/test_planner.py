@@ -193,10 +193,10 @@ def deliver_slot(
     return planner.deliver(at(0), load, pv, unmatched_wh=unmatched)
 
 
-def test_full_battery_compensates_a_pv_shortfall() -> None:
-    """The home offered 500 Wh and PV yields 300 Wh, so the battery discharges 200 Wh."""
+def test_battery_does_not_feed_the_grid_under_clouds() -> None:
+    """The home offered 500 Wh and PV yields only 300 Wh."""
     slot = deliver_slot(net=500, stored=2_000, pv=300)
-    assert (slot.net_wh, slot.discharged_wh, slot.exported_battery_wh) == (500, 200, 200)
+    assert (slot.net_wh, slot.discharged_wh, slot.exported_battery_wh) == (300, 0, 0)
 
 
 def test_excess_pv_is_stored_first() -> None:

@@ -69,6 +69,8 @@ class BilateralAgents(HouseholdAgents):
         self._sent: dict[bytes, SignedContract] = {}
         """Submitted contracts by id, until it is known whether they took effect."""
         self._numbers = self._rejected_count = 0
+        self._contracted_wh: list[int] = []
+        """Each member's sales minus its purchases in the slot being traded."""
         self._signed: list[SignedContract] = []
         self._offers: list[PublishedOffer] = []
 
@@ -100,6 +102,10 @@ class BilateralAgents(HouseholdAgents):
         market, start_s = self._scenario.market_id, self._slots[index].start_s
         engine, rows, names = self._outbox.engine, self._rows, self._names
         trades = await contracted_trades(engine, market, start_s, rows, names)
+        self._contracted_wh = [0] * len(names)
+        for trade in trades:
+            self._contracted_wh[trade.seller] += trade.energy_wh
+            self._contracted_wh[trade.buyer] -= trade.energy_wh
         return AgreedTrades(self._expected_wh, trades)
 
     async def _sign(self) -> None:
@@ -233,7 +239,8 @@ class BilateralAgents(HouseholdAgents):
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Execute the households' schedules, as far as the line limits allow."""
-        positions = Positions(self._expected_wh, self._expected_wh, self._cut_wh(cuts))
+        expected_wh = self._expected_wh
+        positions = Positions(expected_wh, expected_wh, self._cut_wh(cuts), self._contracted_wh)
         return self._population.deliver(index, self._expected_wh, positions)
 
     def outcome(self) -> AgentResults:

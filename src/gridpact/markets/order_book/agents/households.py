@@ -110,7 +110,8 @@ class OrderBookAgents(HouseholdAgents):
         """Execute the households' schedules, as far as their trades and the line limits allow."""
         # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         matched_wh = self._ordered_wh if self._shared else self._traded_wh
-        positions = Positions(self._ordered_wh, matched_wh, self._cut_wh(cuts))
+        firm_wh = None if self._shared else matched_wh
+        positions = Positions(self._ordered_wh, matched_wh, self._cut_wh(cuts), firm_wh)
         delivered = self._population.deliver(index, self._expected_wh, positions)
         self._strategies.record_slot(self._ordered_wh, self._trades, delivered.net_wh)
         return delivered

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.core.model import Phase, Verdict
-from gridpact.core.model.assets import Planning
 from gridpact.core.registry import MARKETS
 from gridpact.core.units import MS_PER_S, PERMILLE
 from gridpact.ledger.rules.transactions import Kind
@@ -162,7 +161,7 @@ class RequestAgents(HouseholdAgents):
         factor = 1 + rng.gauss(0, self._config.offer_spread_permille / PERMILLE)
         band = band_of(self._tariffs[index], self._payer)
         home = self._members[row].home
-        plans = home is not None and home.planning is not Planning.SELF_CONSUMPTION
+        plans = home is not None and home.planning.plans_storage
         prices = self._prices if plans else self._tariffs
         reserve, _ = price_limits(self._payer, prices[index])
         return choose_offer_price(suggested, factor, reserve, band)

@@ -31,6 +31,7 @@ PLANNING_TEXTS = {
     Planning.ARBITRAGE: "arbitrage",
     Planning.OPTIMISED: "optimised",
     Planning.LOCAL_MARKET: "local market",
+    Planning.PLAIN: "plain",
 }
 
 COLUMNS: tuple[tuple[Heading, Callable[[HomeResult], int], int], ...] = (
