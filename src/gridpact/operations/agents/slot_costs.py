@@ -159,18 +159,26 @@ def add_outlook(
     """
     buy, sell = market.buy_micro_per_kwh, market.sell_micro_per_kwh
     offset = outlook.offset_micro_per_kwh
-    sales = tuple(Tier(min(max(price, sell), buy), wh) for price, wh in outlook.sales)
-    lowest = sales[0].price_micro_per_kwh if sales else sell
-    purchases = tuple(
-        Tier(min(max(price, lowest), buy) + offset, wh) for price, wh in outlook.purchases
-    )
+    if outlook.sales or outlook.purchases:
+        sales = _bound_tiers(outlook.sales, sell, buy, 0)
+        lowest = sales[0].price_micro_per_kwh if sales else sell
+        outlook = SlotOutlook(_bound_tiers(outlook.purchases, lowest, buy, offset), sales, offset)
     return LocalMarket(
         buy + offset,
         sell,
         market.export_max_wh,
-        outlook=SlotOutlook(purchases, sales, offset),
+        outlook=outlook,
         step_wh=max(1, full_wh // PREMIUM_STEPS),
         rise_micro_per_kwh=premium_micro_per_kwh // PREMIUM_STEPS,
+    )
+
+
+def _bound_tiers(tiers: tuple[Tier, ...], low: int, high: int, offset: int) -> tuple[Tier, ...]:
+    return tuple(
+        [
+            Tier((price if low <= price <= high else min(max(price, low), high)) + offset, wh)
+            for price, wh in tiers
+        ]
     )
 
 
@@ -180,7 +188,7 @@ def build_tiers(tariff: int, margins: Iterable[tuple[int, int]], days: int) -> t
     Args:
         margins: pairs of an energy and of the margin on `tariff` that one day had up to it.
     """
-    ordered = sorted(pair for pair in margins if all(pair))
+    ordered = sorted(filter(all, margins))
     tiers, reached_wh, margin_sum = [], 0, sum(margin for _, margin in ordered)
     for share_wh, margin in ordered:
         if share_wh > reached_wh:

@@ -137,7 +137,7 @@ class Dispatcher:
         modes = self.modes[number]
         wanted_wh = compute_setpoints_wh(modes, planned_wh, open_wh, surplus_wh - firm_wh)
         if self.prices_peaks:
-            return np.minimum(wanted_wh, surplus_wh + self._get_import_max_wh(number))
+            wanted_wh = np.minimum(wanted_wh, surplus_wh + self._get_import_max_wh(number))
         return wanted_wh
 
     def _run_batteries(self, number: int, devices: Dispatch, wanted_wh: IntArray) -> Dispatch:

@@ -35,10 +35,10 @@ _get_size = attrgetter("gain_uwh", "min_uwh", "max_uwh", "cell_uwh")
 
 def scale_exactly(values: IntArray, numerators: IntArray, denominators: IntArray) -> IntArray:
     """Return values x numerators // denominators, also where the product exceeds 64 bits."""
-    estimates = (values * (numerators / denominators)).astype(np.int64)
+    estimates: IntArray = (values * (numerators / denominators)).astype(np.int64)
     # Both products may wrap around, but their difference is small and therefore exact.
-    exact: IntArray = estimates + (values * numerators - estimates * denominators) // denominators
-    return exact
+    remainders: IntArray = np.subtract(values * numerators, estimates * denominators)
+    return estimates + remainders // denominators
 
 
 class Batteries:
@@ -77,7 +77,8 @@ class Batteries:
         high_wh = np.minimum(high_wh, np.maximum(surplus_wh, self._from_grid_wh))
         out_wh = np.minimum(discharge_wh, np.maximum(export_max_wh - surplus_wh, 0))
         low_wh = np.maximum(-out_wh, _reach_wh(rested_uwh, floor_uwh, self.gain_uwh))
-        return np.minimum(np.maximum(wanted_wh, low_wh), high_wh)
+        energy_wh: IntArray = np.minimum(np.maximum(wanted_wh, low_wh), high_wh)
+        return energy_wh
 
     def advance(self, slot: Slot, energy_wh: IntArray) -> None:
         """Apply a slot's self-discharge and energies."""
@@ -169,7 +170,8 @@ class Buildings:
         if np.count_nonzero(wanted_wh):
             room_wh = (scale_exactly(top_uwh, kept_of, kept) - spare_uwh) // gain_uwh
             energy_wh = np.maximum(energy_wh, np.minimum(wanted_wh, room_wh))
-        return np.minimum(energy_wh, max_wh, out=energy_wh)
+        energy_wh = np.minimum(energy_wh, max_wh)
+        return energy_wh
 
     def advance(self, number: int, slot: Slot, energy_wh: IntArray) -> IntArray:
         """Apply a slot's weather and energies; return the indoor temperatures."""
@@ -193,7 +195,7 @@ class Buildings:
 
 def _convert_uwh(energy_wh: IntArray, gain_uwh: IntArray) -> IntArray:
     """Convert energy at the terminals to the change of drawable energy."""
-    return np.minimum(energy_wh * gain_uwh, energy_wh * UWH_PER_WH)
+    return energy_wh * np.where(energy_wh > 0, gain_uwh, UWH_PER_WH)
 
 
 def _reach_wh(stored_uwh: IntArray, floor_uwh: IntArray, gain_uwh: IntArray) -> IntArray:

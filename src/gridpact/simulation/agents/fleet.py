@@ -18,6 +18,8 @@ from gridpact.simulation.agents.device_arrays import UNLIMITED, Chargers
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from numpy.typing import NDArray
+
     from gridpact.core.model import Slot
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.delivery import Dispatch
@@ -101,7 +103,7 @@ class Fleet:
             has_news = state.admit_arrivals()
             if is_over:
                 continue
-            if has_news or is_outdated[row]:
+            if is_outdated[row] or (has_news and not home.admit_cars(self.number)):
                 home.revise(self.number)
                 self._load_plan(row)
             self._load_events(row)
@@ -135,7 +137,7 @@ class Fleet:
             *cars,
         )
 
-    def _find_outdated_plans(self, slot: Slot, dispatch: Dispatch) -> IntArray:
+    def _find_outdated_plans(self, slot: Slot, dispatch: Dispatch) -> NDArray[np.bool_]:
         """Return a mask of the homes with a car that was cut, a new peak or a deviating battery."""
         devices, batteries = self.devices, self.devices.batteries
         is_outdated = dispatch.postponed_wh > 0
@@ -219,8 +221,9 @@ class Fleet:
         rest = self._get_rest(home)
         for chargers, parked in zip(all_chargers, connected, strict=False):
             chargers.connect(row, parked)
-            chargers.planned_wh[self.number :, row] = home.plan.vehicle_wh[parked.key][rest]
-            chargers.floor_uwh[self.number :, row] = home.vehicle_floor_uwh[parked.key][rest]
+            chargers.planned_wh[self.number :, row] = home.vehicle_wh[parked.key][rest]
+            if home.peak is not None:
+                chargers.floor_uwh[self.number :, row] = home.vehicle_floor_uwh[parked.key][rest]
         for chargers in all_chargers[len(connected) :]:
             chargers.connect(row, None)
         arrivals_s = [parked.earliest_s for parked in stays if parked.stay.arrival_s >= end_s]

@@ -81,7 +81,9 @@ def build_markets(
     outlooks: Mapping[int, SlotOutlook],
 ) -> list[SlotMarket]:
     """Return the cost of a home's exchange in each slot."""
-    markets = _build_tariff_markets(prices, tuple(map(state.export_max_wh, slots)))
+    is_free = state.home.export_max_w is None
+    limits_wh = (None,) * len(slots) if is_free else tuple(map(state.export_max_wh, slots))
+    markets = _build_tariff_markets(prices, limits_wh)
     if outlooks:
         return list(build_local_markets(state.home, slots, net_wh, markets, outlooks))
     return markets
@@ -127,7 +129,7 @@ def build_horizon(
         battery=_build_battery(state, slots, day_ends),
         loads=_list_interruptible_loads(state, slots),
         vehicles=[
-            _build_vehicle(state, parked, slots)
+            build_vehicle(state, parked, slots)
             for parked in state.parked
             if parked.stay.arrival_s < end_s
         ],
@@ -225,7 +227,7 @@ def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[D
     return loads
 
 
-def _build_vehicle(state: HomeState, parked: VehicleStay, slots: Sequence[Slot]) -> ParkedVehicle:
+def build_vehicle(state: HomeState, parked: VehicleStay, slots: Sequence[Slot]) -> ParkedVehicle:
     """Return a vehicle's limits and minimum charge levels, also if it leaves after the horizon."""
     stay, vehicle = parked.stay, parked.vehicle
     ahead = [*slots, *state.row.until(slots[-1].end_s, stay.departure_s)]

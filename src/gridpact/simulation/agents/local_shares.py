@@ -93,10 +93,10 @@ class LocalShares:
         times = (clock.start_s[targets] % SECONDS_PER_DAY // self._slot_length_s).tolist()
         columns = find_past_columns(self._profiles, targets)
         buy_wh, sell_wh = (
-            as_long_as(shares_wh, clock.length_s[columns], clock.length_s[targets, None]).tolist()
+            as_long_as(shares_wh, clock.length_s[columns], clock.length_s[targets, None])
             for shares_wh in self._compute_shares(rows, absent, columns, metered_wh)
         )
-        windfall_wh = self._compute_windfalls(rows, columns, targets, forecast_wh).tolist()
+        windfall_wh = self._compute_windfalls(rows, columns, targets, forecast_wh)
         outlooks: dict[int, dict[int, SlotOutlook]] = {row: {} for row in rows}
         fees = self.fees_micro_per_kwh.tolist()
         no_tiers: tuple[Tier, ...] = ()
@@ -108,8 +108,8 @@ class LocalShares:
             exporters = self._battery_rows.union(
                 np.flatnonzero(forecast_wh[:, number] > 0).tolist()
             )
-            for home, row in enumerate(rows):
-                owns_wh, shares_wh = windfall_wh[home][number], buy_wh[home][number]
+            cases = (wh[:, number].tolist() for wh in (windfall_wh, buy_wh, sell_wh))
+            for row, owns_wh, shares_wh, sales_wh in zip(rows, *cases, strict=True):
                 purchases = sales = no_tiers
                 if any(owns_wh) or (any(savings) and any(shares_wh)):
                     discounts = []
@@ -121,7 +121,7 @@ class LocalShares:
                         discounts.append((own_wh + share_wh, margin))
                     purchases = build_tiers(retail, discounts, len(past))
                 if any(markups) and row in exporters:
-                    extras = zip(sell_wh[home][number], markups, strict=True)
+                    extras = zip(sales_wh, markups, strict=True)
                     sales = build_tiers(feed_in, extras, len(past))
                 offset = self._offsets[row][times[number]]
                 outlooks[row][start_s] = SlotOutlook(purchases, sales, offset)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from copy import copy
 from dataclasses import replace
 from functools import cache
+from operator import add
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError
@@ -15,7 +16,13 @@ from gridpact.operations.agents.controller import Mode
 from gridpact.simulation.agents.commands import Commands
 from gridpact.simulation.agents.forecast_risk import assign_modes
 from gridpact.simulation.agents.home_state import home_state
-from gridpact.simulation.agents.horizon_builder import Expectations, build_horizon, build_markets
+from gridpact.simulation.agents.horizon import Horizon
+from gridpact.simulation.agents.horizon_builder import (
+    Expectations,
+    build_horizon,
+    build_markets,
+    build_vehicle,
+)
 from gridpact.simulation.agents.import_limits import build_limiter
 from gridpact.simulation.agents.local_planner import plan_for_market
 from gridpact.simulation.agents.lp_planner import LinearSolver, PlanSolveError
@@ -23,7 +30,8 @@ from gridpact.simulation.agents.peak_pricing import find_peak_w, search_cap_w
 from gridpact.simulation.agents.strategies import (
     arbitrage,
     optimise_schedule,
-    run_at_once,
+    place_at_once,
+    place_by_price,
     self_consumption,
 )
 
@@ -65,6 +73,7 @@ class PlannedHome:
         self.home, self.state = home, home_state(home, row)
         self.limiter = build_limiter(self.state, limits)
         self._solver = (solver or LinearSolver()) if home.planning is Planning.OPTIMISED else None
+        self._place = place_at_once if home.planning is Planning.PLAIN else place_by_price
         self.plans_battery = home.battery is not None and home.planning.plans_storage
         self.outlooks: Mapping[int, SlotOutlook] = {}
         """Expectations of the local market by slot start: for all slots of a plan, or none."""
@@ -75,6 +84,8 @@ class PlannedHome:
         """Under a capacity charge, the highest import that is paid for or planned."""
         self.first = 0
         """Index among `slots` of the first slot of the plan's latest revision."""
+        self.vehicle_wh: dict[Key, Sequence[int]] = {}
+        """The cars' energies from `first` on, which `admit_cars` may change without the plan."""
         self.vehicle_floor_uwh: dict[Key, list[int]] = {}
         self.shortfalls: list[Shortfall] = []
         self._day_ends_s: list[int] = []
@@ -144,6 +155,29 @@ class PlannedHome:
             preheat_wh=heating.preheat_wh,
             modes=tuple(modes),
         )
+        self.vehicle_wh = dict(self.plan.vehicle_wh)
+
+    def admit_cars(self, number: int) -> bool:
+        """Schedule only the car that has arrived in a slot; return False if that is not enough.
+
+        It is enough where nothing else in the plan depends on the car, and takes far less time.
+        """
+        home, state, past = self.home, self.state, number - self.first
+        is_coupled = home.battery or self._solver or self.peak or self.limiter
+        has_new_weather = home.weather.series_mc and home.planning is not Planning.PLAIN
+        if is_coupled or has_new_weather or len(home.vehicles) > 1 or home.vehicles[0].discharge_w:
+            return False
+        slots, _, markets, leftover, _ = self._expected.skip(number)
+        stays = [parked for parked in state.parked if parked.stay.arrival_s < slots[0].end_s]
+        if stays:
+            base_wh = list(self.plan.surplus_wh[past:])
+            for planned_wh in self.plan.vehicle_wh.values():
+                base_wh = list(map(add, base_wh, planned_wh[past:]))
+            cars = [build_vehicle(state, parked, slots) for parked in stays]
+            choice = self._place(Horizon(base_wh, markets, leftover, None, [], cars, 0))
+            for key, energies_wh in choice.vehicles_wh.items():
+                self.vehicle_wh[key] = [0] * past + energies_wh
+        return True
 
     def _decide_with_peak(self, expected: Expectations) -> _Decision:
         """Decide under the cap on the import at which energy and peak together cost least."""
@@ -166,7 +200,7 @@ class PlannedHome:
         """Apply the home's strategy, and keep self-consumption unless that costs more."""
         foresight = build_horizon(self.state, expected, self.limiter, self.peak, cap_w)
         horizon, planning = foresight.horizon, self.home.planning
-        rule = run_at_once(horizon) if planning is Planning.PLAIN else self_consumption(horizon)
+        rule = self_consumption(horizon, self._place(horizon))
         fallback = _Decision(foresight, rule, rule, [Mode.FOLLOW] * len(expected.slots))
         best = rule
         has_choice = horizon.battery or horizon.loads or horizon.vehicles or horizon.heating
@@ -209,8 +243,8 @@ class PlannedHome:
             for run in state.runs
             if run.key in plan.deferrable_wh
         }
-        keys = (parked.key for parked in state.parked if parked.key in plan.vehicle_wh)
-        return runs_wh, {key: plan.vehicle_wh[key][index] for key in keys}
+        keys = (p.key for p in state.parked if p.stay.arrival_s < self.slots[number].end_s)
+        return runs_wh, {key: self.vehicle_wh[key][index] for key in keys}
 
     def get_commands(self, number: int) -> Commands:
         """Return the commands for cars, loads and heat pump that repeat the next slot's plan."""

@@ -28,15 +28,15 @@ WORTHS_MAX = 16
 """Maximum number of price thresholds (values of stored energy) that battery arbitrage tries."""
 
 
-def run_at_once(horizon: Horizon) -> ScheduleOutcome:
-    """Run loads and vehicles as early as possible, and use the battery for self-consumption."""
+def place_at_once(horizon: Horizon) -> Choice:
+    """Schedule loads and vehicles as early as possible."""
     choice = Choice()
     for load in horizon.loads:
         choice.loads_wh[load.key] = _fill_earliest(load.limits_wh, load.most_wh)
     for vehicle in horizon.vehicles:
         _, most_wh = _charge_range_wh(vehicle)
         choice.vehicles_wh[vehicle.key] = _fill_earliest(vehicle.charge_limit_wh, most_wh)
-    return horizon.outcome(choice, _follow_surplus)
+    return choice
 
 
 def _fill_earliest(limits_wh: Sequence[int], energy_wh: int) -> list[int]:
@@ -47,16 +47,16 @@ def _fill_earliest(limits_wh: Sequence[int], energy_wh: int) -> list[int]:
     return list(limits_wh)
 
 
-def self_consumption(horizon: Horizon) -> ScheduleOutcome:
+def self_consumption(horizon: Horizon, choice: Choice | None = None) -> ScheduleOutcome:
     """Schedule loads and vehicles at least cost, and use the battery for self-consumption.
 
     Loads are scheduled one at a time in deadline order, each against the remaining surplus. The
     battery charges from any surplus and covers any deficit. It never exports, and vehicles never
-    discharge.
+    discharge. `choice` replaces the schedule of loads and vehicles.
 
     Source: [CESDT23], section 3.3.1, "energy self-arrangement of the demand side".
     """
-    return horizon.outcome(place_by_price(horizon), _follow_surplus)
+    return horizon.outcome(choice or place_by_price(horizon), _follow_surplus)
 
 
 def _follow_surplus(surplus_wh: Sequence[int]) -> Sequence[int]:
