@@ -99,16 +99,34 @@ def generate_homes(
     equipment = _draw_equipment(names, percents, seed)
     # As in the bundled village, a home that prefers nearby sellers has its feeder as its area.
     areas = simbench.feeder_of_bus() if sample.preference.near and _is_simbench(offered) else {}
+    # Checking devices against the run's days is slow, and homes differ in few of their keys.
+    models: dict[tuple[frozenset[str], str | None, bool], Member] = {}
     members = []
     for name, site in zip(names, sites, strict=True):
         if not table.is_valid:
             return (sample,)
-        keys = _select_keys(template, name, equipment[name])
-        if areas.get(site.bus):
-            keys.setdefault("area", areas[site.bus])
         own_site = site if PV in equipment[name] else replace(site, pv="", pv_nominal_w=0)
-        members.append(_read_home(table, keys, own_site, read_member))
+        area = areas.get(site.bus)
+        kind = (frozenset(equipment[name]), area, bool(own_site.pv))
+        if kind not in models:
+            keys = _select_keys(template, name, equipment[name])
+            if area:
+                keys.setdefault("area", area)
+            models[kind] = _read_home(table, keys, own_site, read_member)
+        members.append(_copy_to_site(models[kind], name, own_site))
     return tuple(members)
+
+
+def _copy_to_site(model: Member, name: str, site: Site) -> Member:
+    return replace(
+        model,
+        participant_id=name,
+        bus=site.bus,
+        load_column=site.load,
+        pv_column=site.pv,
+        load_nominal_w=site.load_nominal_w,
+        pv_nominal_w=site.pv_nominal_w,
+    )
 
 
 def _read_shares(top: TableReader, table: TableReader) -> dict[str, int]:
