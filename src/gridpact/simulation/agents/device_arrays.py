@@ -170,8 +170,8 @@ class Buildings:
         if np.count_nonzero(wanted_wh):
             room_wh = (scale_exactly(top_uwh, kept_of, kept) - spare_uwh) // gain_uwh
             energy_wh = np.maximum(energy_wh, np.minimum(wanted_wh, room_wh))
-        energy_wh = np.minimum(energy_wh, max_wh)
-        return energy_wh
+        limited_wh: IntArray = np.minimum(energy_wh, max_wh)
+        return limited_wh
 
     def advance(self, number: int, slot: Slot, energy_wh: IntArray) -> IntArray:
         """Apply a slot's weather and energies; return the indoor temperatures."""
