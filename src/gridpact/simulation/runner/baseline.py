@@ -2,7 +2,9 @@
 
 Without a market, members affect each other in no way: nothing is curtailed, and each home plans by
 the grid's tariffs. So only the homes that the market has influenced are simulated again, with the
-same profiles and seed. Rows are members in scenario order, and net energy is positive for export.
+same profiles and seed. A home that does better with the plain controller uses that instead.
+
+Rows are members in scenario order, and net energy is positive for export.
 """
 
 from __future__ import annotations
@@ -13,17 +15,31 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.model import Settlement
+from gridpact.core.model.assets import Planning
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.amounts import money_with_code
 from gridpact.simulation.runner.genesis import list_tariffs
+from gridpact.simulation.runner.grid_charges import split_registers, sum_capacity_nano
 from gridpact.simulation.runner.market_agents import PairedEnergy
-from gridpact.simulation.runner.metering import move_registers
+from gridpact.simulation.runner.plain_reference import (
+    HomeOutcome,
+    can_differ_from_plain,
+    is_plain_better,
+)
 from gridpact.simulation.runner.population import Population
+from gridpact.simulation.scenario.homes import list_member_days
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
-    from gridpact.core.model import Profiles, Scenario, SlotPrices, SlotTariff
+    from gridpact.core.model import (
+        HomePattern,
+        HomeResult,
+        Profiles,
+        Scenario,
+        SlotPrices,
+        SlotTariff,
+    )
     from gridpact.core.quantize import IntArray
 
 NETTING = (
@@ -72,6 +88,20 @@ class Baseline:
         return np.stack((*amounts_nano, self.spilled_wh, self.spilled_without_market_wh))
 
 
+class _Run(NamedTuple):
+    """All members' energy in each slot, and the totals of their homes by id."""
+
+    net_wh: IntArray
+    spilled_wh: IntArray
+    totals: dict[str, HomeResult]
+
+    def adopt(self, scenario: Scenario, rows: list[int], other: _Run) -> None:
+        """Overwrite the results of some homes with those of another run."""
+        self.net_wh[rows], self.spilled_wh[rows] = other.net_wh[rows], other.spilled_wh[rows]
+        names = (scenario.members[row].participant_id for row in rows)
+        self.totals.update((name, other.totals[name]) for name in names)
+
+
 def simulate_baseline(
     scenario: Scenario,
     profiles: Profiles,
@@ -91,21 +121,92 @@ def simulate_baseline(
     profile_wh = profiles.pv_wh[:, traded] - profiles.load_wh[:, traded]
     net_wh = np.where(has_home, population.metered_wh, profile_wh)
     spilled_wh = population.spilled_wh * has_home
-    homes = {home.participant_id: home for home in population.homes()}
-    rows = np.flatnonzero(has_home).tolist() if reruns_all else population.list_influenced_homes()
-    if rows:
-        members = tuple(
-            member if row in rows else replace(member, home=None)
-            for row, member in enumerate(scenario.members)
-        )
-        alone = Population(replace(scenario, members=members), profiles, prices, has_market=False)
-        for first, end in profiles.days:
-            alone.begin_day(first, end)
-            for index in range(first, end):
-                alone.deliver(index, alone.orders_wh(index))
-        net_wh[rows], spilled_wh[rows] = alone.metered_wh[rows], alone.spilled_wh[rows]
-        homes |= {home.participant_id: home for home in alone.homes()}
-    return PairedEnergy(population.spilled_wh, net_wh, spilled_wh, tuple(homes.values()))
+    totals = {home.participant_id: home for home in population.homes()}
+    # A participant whose membership lies outside the run has no totals.
+    homes = {
+        row: member.home
+        for row, member in enumerate(scenario.members)
+        if member.home is not None and member.participant_id in totals
+    }
+    paired = _Run(net_wh, spilled_wh, totals)
+    if rows := list(homes) if reruns_all else population.list_influenced_homes():
+        influenced = {row: homes[row] for row in rows}
+        paired.adopt(scenario, rows, _simulate_alone(scenario, profiles, prices, influenced))
+    _adopt_plain_where_better(scenario, profiles, prices, homes, paired)
+    return PairedEnergy(population.spilled_wh, net_wh, spilled_wh, tuple(totals.values()))
+
+
+def _simulate_alone(
+    scenario: Scenario,
+    profiles: Profiles,
+    prices: Sequence[SlotPrices],
+    homes: Mapping[int, HomePattern],
+) -> _Run:
+    """Simulate some homes, given by row, without a market."""
+    # The others stay as members without devices, so that all forecasts remain the same.
+    members = tuple(replace(m, home=homes.get(row)) for row, m in enumerate(scenario.members))
+    alone = Population(replace(scenario, members=members), profiles, prices, has_market=False)
+    for first, end in profiles.days:
+        alone.begin_day(first, end)
+        for index in range(first, end):
+            alone.deliver(index, ())  # Only curtailment reads the expected energy.
+    totals = {home.participant_id: home for home in alone.homes()}
+    return _Run(alone.metered_wh, alone.spilled_wh, totals)
+
+
+def _adopt_plain_where_better(
+    scenario: Scenario,
+    profiles: Profiles,
+    prices: Sequence[SlotPrices],
+    homes: Mapping[int, HomePattern],
+    paired: _Run,
+) -> None:
+    """Replace the results of the homes that do better with the plain controller."""
+    peak_price = scenario.grid_charges.capacity_per_kw_month_micro if scenario.grid_charges else 0
+    candidates = {
+        row: replace(home, planning=Planning.PLAIN)
+        for row, home in homes.items()
+        if can_differ_from_plain(home, prices_peak=peak_price > 0)
+    }
+    if not candidates:
+        return
+    plain = _simulate_alone(scenario, profiles, prices, candidates)
+    tariffs = _list_run_tariffs(scenario, profiles, prices)
+
+    def list_outcomes(run: _Run) -> list[HomeOutcome]:
+        amounts_nano = bill_at_tariffs(scenario, profiles, tariffs, run.net_wh).total_nano.sum(1)
+        import_wh, _ = split_registers(scenario, profiles, run.net_wh)
+        capacity_nano = sum_capacity_nano(scenario, profiles, peak_price, import_wh)
+        return [
+            HomeOutcome(
+                -int(amounts_nano[row]) - capacity_nano[row],
+                run.totals[scenario.members[row].participant_id],
+            )
+            for row in candidates
+        ]
+
+    # The day's highest price gives the planner's reserves the benefit of the doubt.
+    refill_prices = [
+        max(0, *(tariff.retail_micro_per_kwh for tariff in tariffs[first:end]))
+        for first, end in profiles.days
+    ]
+    rows = []
+    outcomes = zip(candidates, list_outcomes(paired), list_outcomes(plain), strict=True)
+    for row, planned, unplanned in outcomes:
+        last_day = list_member_days(scenario, scenario.members[row])[-1]
+        if is_plain_better(homes[row], planned, unplanned, refill_prices[last_day]):
+            rows.append(row)
+    paired.adopt(scenario, rows, plain)
+
+
+def _list_run_tariffs(
+    scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices]
+) -> list[SlotTariff]:
+    return [
+        tariff
+        for day, (first, end) in enumerate(profiles.days)
+        for tariff in list_tariffs(scenario, prices[first:end], day)
+    ]
 
 
 def pair_with_baseline(
@@ -116,11 +217,7 @@ def pair_with_baseline(
     paired: PairedEnergy,
 ) -> Baseline:
     """Bill a run's net energy and that of its paired run at the grid's tariffs."""
-    tariffs = [
-        tariff
-        for day, (first, end) in enumerate(profiles.days)
-        for tariff in list_tariffs(scenario, prices[first:end], day)
-    ]
+    tariffs = _list_run_tariffs(scenario, profiles, prices)
     at_tariffs = without_market = bill_at_tariffs(scenario, profiles, tariffs, net_wh)
     changed_rows = np.flatnonzero((net_wh != paired.net_without_market_wh).any(axis=1)).tolist()
     if changed_rows:
@@ -182,18 +279,6 @@ def bill_at_tariffs(
     return TariffBills(
         _sum_by_day(profiles, -retail * import_wh), _sum_by_day(profiles, feed_in * export_wh)
     )
-
-
-def split_registers(
-    scenario: Scenario, profiles: Profiles, net_wh: IntArray
-) -> tuple[IntArray, IntArray]:
-    """Return the import and export that the members' meters count for a run's net energy."""
-    import_wh, export_wh = np.maximum(0, -net_wh), np.maximum(0, net_wh)
-    if rows := [row for row, member in enumerate(scenario.members) if member.registers]:
-        traded = slice(profiles.history, None)
-        recorded = profiles.load_wh[rows, traded], profiles.pv_wh[rows, traded]
-        import_wh[rows], export_wh[rows] = move_registers(*recorded, net_wh[rows])
-    return import_wh, export_wh
 
 
 def _sum_by_day(profiles: Profiles, values: IntArray) -> IntArray:

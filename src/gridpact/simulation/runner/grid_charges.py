@@ -18,7 +18,7 @@ from gridpact.core.quantize import round_half_even
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.units import INT64_MAX, SECONDS_PER_HOUR
 from gridpact.energy.grid import load_network
-from gridpact.simulation.runner.baseline import split_registers
+from gridpact.simulation.runner.metering import move_registers
 from gridpact.simulation.scenario.distances import compute_distances_ohm, find_local_pairs
 
 if TYPE_CHECKING:
@@ -55,6 +55,18 @@ def compute_charges(
     )
     names = (member.participant_id for member in scenario.members)
     return dict(zip(names, map(MemberCharges, fees_nano, *capacities_nano), strict=True))
+
+
+def split_registers(
+    scenario: Scenario, profiles: Profiles, net_wh: IntArray
+) -> tuple[IntArray, IntArray]:
+    """Return the import and export that the members' meters count for a run's net energy."""
+    import_wh, export_wh = np.maximum(0, -net_wh), np.maximum(0, net_wh)
+    if rows := [row for row, member in enumerate(scenario.members) if member.registers]:
+        traded = slice(profiles.history, None)
+        recorded = profiles.load_wh[rows, traded], profiles.pv_wh[rows, traded]
+        import_wh[rows], export_wh[rows] = move_registers(*recorded, net_wh[rows])
+    return import_wh, export_wh
 
 
 def count_bought_wh(line: BillLine) -> int:
