@@ -68,6 +68,10 @@ class QuoteStrategies:
         shades: Mapping[str, int] | None = None,
     ) -> None:
         self._members, self._seed, self._payer = members, seed, payer
+        self.fees_micro_per_kwh: IntArray | None = None
+        """The fee by location that each member expects on its purchases; None without fees."""
+        self.shares_unmatched = False
+        """Whether settlement also allocates local energy to members without a contract."""
         names = [member.participant_id for member in members]
         self._ids = [name.encode() for name in names]
         self._by_id = np.array(sorted(range(len(names)), key=names.__getitem__), np.int64)
@@ -102,10 +106,15 @@ class QuoteStrategies:
             raise ValueError(
                 f"expected a net energy for each of {len(self._ids)} members, got {len(net_wh)}"
             )
-        rows = self._by_id[net_wh[self._by_id] != 0]
+        is_quoting, fees = net_wh != 0, self.fees_micro_per_kwh
+        # Staying out avoids no fee on shared energy, while the lowest bid can lower its price.
+        if fees is not None and not self.shares_unmatched:
+            is_quoting &= (net_wh > 0) | (fees < band)
+        rows = self._by_id[is_quoting[self._by_id]]
         energy_wh = net_wh[rows]
         selling = energy_wh > 0
-        limits = buyer_limit - band * selling
+        bands = band if fees is None else np.where(selling, band, np.maximum(band - fees[rows], 0))
+        limits = seller_limit + bands * ~selling
         opens_ms = (slot.start_s - slot.length_s) * MS_PER_S
         # Plug-ins may keep state, so they are called in every slot.
         if only_to_match and not self._has_plugins and np.count_nonzero(selling) in (0, len(rows)):
@@ -115,7 +124,7 @@ class QuoteStrategies:
         self._choices[1] = slot.length_s * MS_PER_S
         words = hash_members(_TAG, self._seed, slot.start_s, self._ids)
         chances, delays_ms = draw(words[:2], self._choices).take(rows, axis=1)
-        move = band * self.choose_shades(rows, energy_wh, chances, slot) // BAND_STEPS
+        move = bands * self.choose_shades(rows, energy_wh, chances, slot) // BAND_STEPS
         quoted = limits + np.where(selling, move, -move)
         return QuoteColumns(rows, energy_wh, quoted, limits, opens_ms + delays_ms)
 
@@ -202,6 +211,8 @@ def quotes(
     seed: int,
     shades: Mapping[str, int] | None = None,
     payer: FeePayer = FeePayer.BUYER,
+    *,
+    fees_micro_per_kwh: IntArray | None = None,
 ) -> list[PlacedOrder]:
     """Return the quotes of all members for one slot, sorted by participant id.
 
@@ -219,9 +230,12 @@ def quotes(
         prices: the tariff of the slot; nobody quotes unless retail minus the fee exceeds feed-in.
         shades: shades of adaptive members by id, in millionths of the band, from `next_shade`; a
             missing member starts at `first_shade`.
+        fees_micro_per_kwh: each member's expected fee by location, which lowers its limit as a
+            buyer. It does not bid if that leaves no band.
     """
     energies_wh = np.array([int(energy_wh) for energy_wh in net_wh], np.int64)
     strategies = QuoteStrategies(members, seed, payer, shades)
+    strategies.fees_micro_per_kwh = fees_micro_per_kwh
     return strategies.quote(energies_wh, prices, slot).list_orders(members)
 
 

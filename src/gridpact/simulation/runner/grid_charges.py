@@ -14,16 +14,13 @@ import numpy as np
 
 from gridpact.core.model import LineKind
 from gridpact.core.model.grid_terms import MemberCharges
-from gridpact.core.quantize import round_half_even
 from gridpact.core.registry import MARKETS, Feature
-from gridpact.core.units import INT64_MAX, SECONDS_PER_HOUR
-from gridpact.energy.grid import load_network
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.simulation.runner.location_fees import build_fee_table, sum_location_fees_nano
 from gridpact.simulation.runner.metering import move_registers
-from gridpact.simulation.scenario.distances import compute_distances_ohm, find_local_pairs
 
 if TYPE_CHECKING:
     from gridpact.core.model import BillLine, Profiles, Scenario
-    from gridpact.core.model.grid_terms import GridCharges
     from gridpact.core.quantize import IntArray
 
 
@@ -46,8 +43,8 @@ def compute_charges(
     if charges is None or Feature.HOME_PLANS in MARKETS[scenario.mechanism].lacks:
         return {}
     fees_nano = [0] * len(scenario.members)
-    if charges.depend_on_location:
-        fees_nano = sum_location_fees_nano(_build_fee_table(scenario, charges), bought_wh)
+    if (table := build_fee_table(scenario)) is not None:
+        fees_nano = sum_location_fees_nano(table, bought_wh)
     price = charges.capacity_per_kw_month_micro
     capacities_nano = (
         sum_capacity_nano(scenario, profiles, price, split_registers(scenario, profiles, wh)[0])
@@ -93,42 +90,3 @@ def sum_capacity_nano(
             whole_month_nano = price_micro_per_kw * peaks_w[row]
             amounts_nano[row] -= whole_month_nano * member_days // monthrange(*month)[1]
     return amounts_nano
-
-
-def sum_location_fees_nano(fees_micro_per_kwh: IntArray, bought_wh: IntArray) -> list[int]:
-    """Charge each buyer the mean of its fees to a slot's sellers, weighted by their sales.
-
-    Shared energy has no single seller, and the pairs of an order book ignore these fees and often
-    come from a tie-break. Every buyer therefore counts as supplied by all sellers in proportion.
-
-    Args:
-        fees_micro_per_kwh: the fee for each buyer (row) and seller (column).
-        bought_wh: net purchases from members; negative for sales.
-
-    >>> fees = np.array([[0, 10, 40], [10, 0, 30], [40, 30, 0]])
-    >>> sum_location_fees_nano(fees, np.array([[300], [-200], [-100]]))
-    [-6000, 0, 0]
-    """
-    if int(fees_micro_per_kwh.max()) * int(np.abs(bought_wh).sum()) > INT64_MAX:
-        bought_wh = bought_wh.astype(object)  # Python's integers do not overflow.
-    sold_wh = np.maximum(-bought_wh, 0)
-    sellers = sold_wh.any(axis=1)
-    weighted = fees_micro_per_kwh[:, sellers] @ sold_wh[sellers]
-    mean_micro_per_kwh = weighted // np.maximum(sold_wh.sum(axis=0), 1)
-    amounts_nano: list[int] = (-mean_micro_per_kwh * np.maximum(bought_wh, 0)).sum(axis=1).tolist()
-    return amounts_nano
-
-
-def _build_fee_table(scenario: Scenario, charges: GridCharges) -> IntArray:
-    """Return the surcharge per kWh for each pair of members."""
-    members, policy = scenario.members, scenario.network
-    if policy is None:
-        areas = np.array([member.preference.area for member in members])
-        regional: IntArray = charges.regional_micro_per_kwh * (areas[:, None] != areas[None, :])
-        return regional
-    network, buses = load_network(policy.reference, policy.folder), [m.bus for m in members]
-    fees: IntArray = charges.regional_micro_per_kwh * ~find_local_pairs(network, buses)
-    if charges.distance_per_ohm_micro_per_kwh:
-        exact = charges.distance_per_ohm_micro_per_kwh * compute_distances_ohm(network, buses)
-        fees += round_half_even(exact, name="distance fee", low=0, high=2**52)
-    return fees

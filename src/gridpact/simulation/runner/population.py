@@ -29,6 +29,7 @@ from gridpact.simulation.agents.local_shares import LocalShares
 from gridpact.simulation.agents.planned_home import PlannedHome
 from gridpact.simulation.agents.planner import HomeControls
 from gridpact.simulation.runner.device_log import DeviceLog
+from gridpact.simulation.runner.location_fees import expect_fees_micro_per_kwh
 from gridpact.simulation.runner.market_agents import PhysicalFlows
 from gridpact.simulation.runner.peak_prices import PeakPrices
 from gridpact.simulation.scenario import homes_of, parse_zone
@@ -105,6 +106,8 @@ class Population:
         """Whether batteries react to unmatched orders; they do unless tariffs set their plans."""
         devices = {row: home.home for row, home in self._homes.items()}
         self.shares = LocalShares(scenario, profiles, prices, devices, has_market=has_market)
+        if has_market:
+            self.shares.fees_micro_per_kwh = expect_fees_micro_per_kwh(scenario, profiles)
         self._learned: LearnedForecast | None = None
         if scenario.forecasting is Forecasting.LEARNED:
             zone = parse_zone(scenario.time_zone)

@@ -6,7 +6,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.model import Settlement
 from gridpact.simulation.agents.quote_strategies import QuoteColumns, QuoteStrategies
+from gridpact.simulation.runner.location_fees import expect_fees_micro_per_kwh
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,10 +22,16 @@ class Quoter:
 
     only_to_match = False
     """Whether the quotes are never recorded; see `QuoteStrategies.quote`."""
+    prices_location_fees = True
+    """Whether buyers lower their limits by the fees that they expect."""
 
     def __init__(self, scenario: Scenario, profiles: Profiles) -> None:
         self._scenario, self._profiles = scenario, profiles
         self.strategies = QuoteStrategies(scenario.members, scenario.seed, scenario.fee_payer)
+        if self.prices_location_fees:
+            fees = expect_fees_micro_per_kwh(scenario, profiles)
+            self.strategies.fees_micro_per_kwh = fees if fees.any() else None
+            self.strategies.shares_unmatched = scenario.settlement is Settlement.METERED
 
     def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes for each member's wanted energy, which is positive for an offer."""

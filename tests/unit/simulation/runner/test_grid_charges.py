@@ -11,7 +11,8 @@ from gridpact.core.model.grid import Bus, ExternalGrid, Line, Network
 from gridpact.core.model.grid_terms import GridCharges, ImportLimit
 from gridpact.energy.grid import load_network
 from gridpact.energy.tables.toml_table import Findings, TableReader
-from gridpact.simulation.runner.grid_charges import sum_capacity_nano, sum_location_fees_nano
+from gridpact.simulation.runner.grid_charges import sum_capacity_nano
+from gridpact.simulation.runner.location_fees import FeeTable, sum_location_fees_nano
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 from gridpact.simulation.scenario.distances import compute_distances_ohm, find_local_pairs
 from gridpact.simulation.scenario.grid_terms import read_grid_charges, read_import_limits
@@ -60,7 +61,7 @@ def test_only_buses_of_one_low_voltage_grid_are_local():
 
 def test_location_fees_do_not_overflow():
     fees, bought_wh = np.array([[0, 2**31], [2**31, 0]]), np.array([[2**33], [-(2**33)]])
-    assert sum_location_fees_nano(fees, bought_wh) == [-(2**64), 0]
+    assert sum_location_fees_nano(FeeTable(fees, np.arange(2)), bought_wh) == [-(2**64), 0]
 
 
 def test_each_month_charges_its_own_peak_for_the_days_of_membership():

@@ -54,7 +54,7 @@ def parallel_env(
     for text in list_ineffective_settings(chosen):
         warnings.warn(text, SettingWarning, stacklevel=2)
     if chosen.grid_charges is not None:
-        text = "grid_charges has no effect: rewards exclude them"
+        text = "grid_charges has no effect on rewards and quotes: only plans consider them"
         warnings.warn(text, SettingWarning, stacklevel=2)
     return environment
 

@@ -65,6 +65,7 @@ class SteeredQuoter(Quoter):
 
     script: Sequence[Decisions] = ()
     """The decisions by slot index."""
+    prices_location_fees = False  # Rewards exclude these fees, and actions span the whole band.
 
     def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes; a decision keeps the member's limit price and submission time."""

@@ -122,9 +122,9 @@ class BilateralAgents(HouseholdAgents):
             min_wh = np.outer([unit.min_w for unit in self._ranges], lengths_s) // SECONDS_PER_HOUR
             runs.append(_Run(prices, self._slots[indexes[0]], run_wh, min_wh))
         await self._publish(runs)
-        sent = []
+        sent, fees = [], self._population.shares.fees_micro_per_kwh
         for run, offers in zip(runs, await self._read_offers(runs), strict=True):
-            arguments = (run.prices, run.first, self._scenario.seed, run.min_wh)
+            arguments = (run.prices, run.first, self._scenario.seed, run.min_wh, fees)
             sent += [
                 self._contract(agreement, run)
                 for agreement in negotiation.negotiate(

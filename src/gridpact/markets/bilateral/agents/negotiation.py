@@ -64,6 +64,7 @@ def negotiate(
     slot: Slot,
     seed: int,
     min_wh: IntArray | None = None,
+    fees_micro_per_kwh: IntArray | None = None,
 ) -> Iterator[Agreement]:
     """Yield the contracts that members sign for slots with the same tariff.
 
@@ -73,9 +74,10 @@ def negotiate(
         prices: tariff of all these slots.
         slot: the first slot, which seeds the random quotes.
         min_wh: minimum of each member's total sales, shape (M, slots); None if there is none.
+        fees_micro_per_kwh: the fee by location that each member expects as a buyer.
     """
     offered_wh, wanted_wh = np.maximum(expected_wh, 0), np.maximum(-expected_wh, 0)
-    bids = _quotes(members, wanted_wh, -1, prices, slot, seed)
+    bids = _quotes(members, wanted_wh, -1, prices, slot, seed, fees_micro_per_kwh)
     sellers = sorted(offers, key=lambda row: (offers[row], members[row].participant_id))
     buyers = sorted(bids, key=lambda row: (-bids[row], members[row].participant_id))
     band = price_band(prices)
@@ -113,9 +115,12 @@ def _quotes(
     prices: SlotPrices,
     slot: Slot,
     seed: int,
+    fees_micro_per_kwh: IntArray | None = None,
 ) -> dict[int, int]:
     """Return the sellers' (`sign` 1) or buyers' (`sign` -1) quoted prices, by member row."""
     rows = np.flatnonzero(energy_wh.sum(axis=1) >= CONTRACT_MIN_WH).tolist()
-    made = quotes([members[row] for row in rows], [sign] * len(rows), prices, slot, seed)
+    fees = None if fees_micro_per_kwh is None else fees_micro_per_kwh[rows]
+    quoting = [members[row] for row in rows]
+    made = quotes(quoting, [sign] * len(rows), prices, slot, seed, fees_micro_per_kwh=fees)
     by_name = {quote.participant_id: quote.price_micro_per_kwh for quote in made}
-    return {row: by_name[members[row].participant_id] for row in rows if by_name}
+    return {row: by_name[name] for row in rows if (name := members[row].participant_id) in by_name}

@@ -107,6 +107,8 @@ class BlockAgents(HouseholdAgents):
                 and self._slots[index].end_s <= window.end_s
             ]
             bands = [band_of(self._prices[index]) for index in candidate_slots]
+            fee = self._population.shares.fees_micro_per_kwh.item(row)
+            bands = [range(band.start, band.stop - fee) for band in bands]
             if order := build_block(Side.BID, run.load.power_w, run.remaining_wh, length_s, bands):
                 loads.append(_BlockLoad(row, run, candidate_slots[0] - today.start, order))
         return loads
@@ -131,6 +133,7 @@ class BlockAgents(HouseholdAgents):
                 self._prices[index],
                 self._slots[index],
                 self._scenario.seed,
+                fees_micro_per_kwh=self._population.shares.fees_micro_per_kwh,
             )
             rows.append(
                 {

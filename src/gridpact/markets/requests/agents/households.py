@@ -115,7 +115,7 @@ class RequestAgents(HouseholdAgents):
         return AgreedTrades(self._expected_wh, trades)
 
     async def _request(self, index: int, gate: int) -> dict[int, int]:
-        """Submit each member's demand at the top of the price band; return energies by row."""
+        """Submit each member's demand at its limit after all fees; return energies by row."""
         band = band_of(self._tariffs[index], self._payer)
         parts_wh = {
             row: turns.part_wh(gate, max(0, -expected))
@@ -125,7 +125,10 @@ class RequestAgents(HouseholdAgents):
         }
         if not band:
             return {}
-        wanted = {row: (wh, band[-1]) for row, wh in parts_wh.items() if wh}
+        limits = (band[-1] - self._population.shares.fees_micro_per_kwh).tolist()
+        wanted = {
+            row: (wh, limits[row]) for row, wh in parts_wh.items() if wh and limits[row] in band
+        }
         return await self._send(Kind.REQUEST, index, gate, wanted)
 
     async def _offer(
