@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 import polars as pl
 
 from gridpact.apps.api.sweep_table import INPUTS, WARNINGS
-from gridpact.core.text.amounts import energy_text, money_with_code, real_text
+from gridpact.core.text.amounts import counted, energy_text, money_with_code, real_text
 from gridpact.core.units import NANO_PER_CENT
+from gridpact.simulation.reports.baseline import AGAINST_PLAIN
 from gridpact.simulation.runner.baseline import NETTING
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ SHOWN_MAX = 5
 
 
 def list_setting_warnings(runs: pl.DataFrame, fields: Sequence[str], currency: str) -> list[str]:
-    """Return the warnings about settings: fields that change nothing, each run's own, netting."""
+    """Return the warnings about idle fields, each run's settings, netting and poor planners."""
     # A seed without effect is explained beside the confidence intervals.
     idle = [field for field in fields if field != SEED and _changes_nothing(runs, fields, field)]
     notes = [f"Varying {field} changes no result: its values give equal rows." for field in idle]
@@ -38,6 +39,12 @@ def list_setting_warnings(runs: pl.DataFrame, fields: Sequence[str], currency: s
             f"In {len(amounts_nano):,} of {len(runs):,} runs, up to "
             f"{money_with_code(max(amounts_nano), currency)} of all members' gain needs no "
             f"neighbour: {NETTING}. See netting_nano in the table of runs."
+        )
+    if homes := list(filter(None, runs.get_column("plain_homes", default=()))):
+        notes.append(
+            f"In {len(homes):,} of {len(runs):,} runs, the gain of up to "
+            f"{counted(max(homes), 'home')} is {AGAINST_PLAIN}. See plain_homes in the table of "
+            "runs."
         )
     return notes
 

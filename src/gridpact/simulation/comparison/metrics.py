@@ -240,8 +240,15 @@ def differences(comparison: Comparison) -> Iterator[tuple[str, str]]:
         )
         yield "day", note
     first = comparison.days[0]
-    baseline_wh = first.net_wh if first.market == TARIFFS else None
+    baseline_wh = None
     if first.market == TARIFFS:
+        baseline_wh = first.net_without_market_wh or first.net_wh
+        if baseline_wh != first.net_wh:
+            note = (
+                "households keep their planners in this row. Its loss is the amount that the plain "
+                "controller would save, and the markets' gains exclude that amount."
+            )
+            yield "no market", note
         yield from (("no market", f"{text}.") for text in first.warnings if NO_POWER_FLOW in text)
     for day in comparison.markets:
         paired_wh = day.net_without_market_wh or baseline_wh or day.net_wh
@@ -252,7 +259,8 @@ def differences(comparison: Comparison) -> Iterator[tuple[str, str]]:
                 'they are against such households, and not against the row "no market".'
             )
             yield day.market, note
-        if moved_wh := _sum_differences(day.net_wh, paired_wh):
+        is_as_alone = first.market == TARIFFS and day.net_wh == first.net_wh
+        if not is_as_alone and (moved_wh := _sum_differences(day.net_wh, paired_wh)):
             note = (
                 "households behave differently here, because this market plans batteries "
                 f"differently or trades are curtailed: meters recorded {energy_text(moved_wh)} "

@@ -19,9 +19,11 @@ if TYPE_CHECKING:
 WITHOUT_MARKET = (
     "The same scenario and seed, simulated without a market: nothing is curtailed, households plan "
     "by the grid's tariffs, and all energy is sold at the feed-in tariff and bought at the retail "
-    "tariff."
+    "tariff. A household uses the plain controller there if its own planner would cost more."
 )
 """Glossary entry for the baseline of all gains."""
+AGAINST_PLAIN = "measured against the plain controller, which beats the planner without a market"
+"""Explanation of the gains of the homes that `list_plain_homes` returns."""
 
 UNMET_NEEDS = {
     "missing_wh": "missing_without_market_wh",
@@ -47,6 +49,12 @@ _LABELS = {
 }
 
 
+def list_plain_homes(homes: pl.DataFrame, homes_without_market: pl.DataFrame) -> list[str]:
+    """Return the ids of the homes whose planner the plain controller replaces in the paired run."""
+    both = homes.join(homes_without_market, on="participant")
+    return sorted(both["participant"].filter(both["planning"] != both["planning_right"]))
+
+
 def describe_baseline(result: RunResult) -> str:
     """Return a sentence that names the baseline of the gains."""
     if not result.changed_members:
@@ -67,7 +75,7 @@ def describe_own_readings(result: RunResult, account: Account, at_tariffs: str) 
     if account.participant_id in result.changed_members:
         verb = "cost" if account.at_tariffs_nano < 0 else "earned"
         sentences.append(
-            "The market also changed your meter readings. At the grid's tariffs alone, the "
+            "Your meter readings differ without the market. At the grid's tariffs alone, the "
             f"readings on this bill would have {verb} you {at_tariffs}."
         )
     if account.spilled_wh or account.spilled_without_market_wh:
@@ -84,8 +92,12 @@ def describe_own_readings(result: RunResult, account: Account, at_tariffs: str) 
 
 
 def compare_homes(homes: pl.DataFrame, homes_without_market: pl.DataFrame) -> dict[str, str]:
-    """Return by label the unmet needs and final reserves that differ between the two runs."""
+    """Return by label the controllers, unmet needs and reserves that differ between the runs."""
     figures, facts = _sum_unpriced(homes, homes_without_market), {}
+    if count := len(list_plain_homes(homes, homes_without_market)):
+        owners = f"{count:,} of {len(homes):,} homes with devices"
+        subject = "the home's gain" if len(homes) == 1 else f"the gain of {owners}"
+        facts["Baseline"] = f"{subject} is {AGAINST_PLAIN}"
     for column, paired_name in UNPRICED.items():
         values = figures[column], figures[paired_name]
         if abs(values[0] - values[1]) > (RESERVE_TOLERANCE_WH if column in RESERVES else 0):
@@ -103,6 +115,7 @@ def summarize_baseline(result: RunResult) -> dict[str, int]:
     homes_without_market = build_frame(result.homes_without_market, HOMES)
     return {
         "changed_members": len(result.changed_members),
+        "plain_homes": len(list_plain_homes(frame_of(result, HOMES), homes_without_market)),
         "difference_nano": everybody.difference_nano,
         "total_nano": everybody.total_nano,
         "without_market_nano": everybody.baseline_nano,
@@ -133,8 +146,8 @@ def collect_baseline_facts(result: RunResult) -> dict[str, str]:
     saving_nano = figures["total_nano"] - figures["at_tariffs_nano"]
     saving = money_with_code(saving_nano, result.scenario.currency, signed=True)
     facts["Same readings"] = (
-        f"{saving} against the grid's tariffs; unlike the gain, this ignores that the market "
-        f"changed the readings of {counted(len(result.changed_members), 'member')}"
+        f"{saving} against the grid's tariffs; unlike the gain, this ignores that the readings "
+        f"of {counted(len(result.changed_members), 'member')} differ without the market"
     )
     homes_without_market = build_frame(result.homes_without_market, HOMES)
     return facts | compare_homes(frame_of(result, HOMES), homes_without_market)

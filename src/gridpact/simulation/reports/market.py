@@ -121,7 +121,7 @@ class MarketReport:
         changed = [a for a in accounts if a.participant_id in self.result.changed_members]
         with_devices = {home.participant_id for home in self.result.homes}
         if any(account.participant_id in with_devices for account in changed):
-            causes.append("their batteries or loads ran differently for the market")
+            causes.append("their batteries or loads ran differently than without the market")
         if any(account.location_fees_nano for account in accounts):
             causes.append("fees by distance and grid level exceeded their savings")
         savings_nano = (a.total_nano - a.location_fees_nano - a.at_tariffs_nano for a in accounts)

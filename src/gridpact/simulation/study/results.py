@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import polars as pl
 
 from gridpact.energy.metering.import_warnings import is_about_missing_data
-from gridpact.simulation.reports.baseline import UNPRICED
+from gridpact.simulation.reports.baseline import UNPRICED, list_plain_homes
 from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS
 from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
@@ -132,6 +132,7 @@ class Study:
         figures = {
             name: getattr(self, name) for name in (*names, "transactions", "transaction_bytes")
         }
+        figures["plain_homes"] = len(list_plain_homes(self.homes, self.homes_without_market))
         return pl.concat([*parts, pl.DataFrame([figures])], how="horizontal")
 
 
