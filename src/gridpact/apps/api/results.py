@@ -141,6 +141,9 @@ class Result:
     )
     origins = _frames("origins", "One row per participant: where its purchases came from.")
     homes = _frames("homes", "One row per member with a battery, flexible load or vehicle.")
+    device_slots = _frames(
+        "device_slots", "One row per home and slot: power, state of charge, indoor temperature."
+    )
     shortfalls = _frames(
         "shortfalls", "One row per shortfall: energy that a household needed and did not get."
     )

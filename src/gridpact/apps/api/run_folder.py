@@ -19,6 +19,7 @@ from gridpact.node.launcher import NETWORK
 from gridpact.node.membership.settings import NODE
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.export.columns import SLOTS
+from gridpact.simulation.reports.export.device_columns import DEVICE_SLOTS
 from gridpact.simulation.reports.export.table_files import (
     TABLES,
     write_csv,
@@ -117,7 +118,7 @@ def list_outputs(folder: Path, participant: str) -> list[str]:
 def _guess_outputs(folder: Path) -> Iterator[str]:
     """Yield the paths that a run of a release before 0.4 wrote without listing them."""
     yield from (MANIFEST, LEDGER, REPORT, "report.md", "bills.csv", "slots.csv", "bills.xlsx")
-    yield from (f"tables/{table.name}.parquet" for table in TABLES)
+    yield from (f"tables/{table.name}.parquet" for table in TABLES if table is not DEVICE_SLOTS)
     # Users keep their grid models in a folder of this name too.
     homes = (folder / NETWORK).glob(f"validator-*/{NODE}")
     yield from (f"{NETWORK}/{path.parent.name}" for path in homes)

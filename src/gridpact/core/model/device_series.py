@@ -35,3 +35,19 @@ class DeviceSeries:
     indoor_mc: IntArray
     deferrable_wh: IntArray
     flexible_wh: IntArray
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class HomeSeries:
+    """The devices of a run, and the other flows behind the same meters.
+
+    The arrays have a row per member of the scenario, and a column per traded slot.
+    """
+
+    devices: DeviceSeries
+    load_wh: IntArray
+    """Load of the profile, without the devices."""
+    pv_wh: IntArray
+    spilled_wh: IntArray
+    metered_wh: IntArray
+    """Net energy at the meter; positive for export."""

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model.assets import Planning
     from gridpact.core.model.carbon import FloatArray, Trace
+    from gridpact.core.model.device_series import HomeSeries
     from gridpact.core.model.grid_terms import MemberCharges
     from gridpact.core.model.scenario import Scenario
 
@@ -511,6 +512,8 @@ class RunResult:
     """`homes` in the run without a market."""
     netting_nano: int = 0
     """Part of the gain from covering a member's import with its own export."""
+    home_series: HomeSeries | None = field(default=None, repr=False, compare=False)
+    """The homes' flows in every slot; None without homes, and in a study."""
     frames: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
     """Cache of the run's tables as polars data frames, by name, which reports fill."""
 

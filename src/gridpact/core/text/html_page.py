@@ -11,9 +11,9 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
 
 
-def still_document(title: str, body: Html, language: str = "en") -> str:
-    """Return a small page without any script."""
-    style = (files(__package__) / "still_page.css").read_text(encoding="utf-8")
+def still_document(title: str, body: Html, language: str = "en", style: str = "") -> str:
+    """Return a small page without any script; `style` has additional CSS rules."""
+    style = (files(__package__) / "still_page.css").read_text(encoding="utf-8") + style
     return build_page(title, style, [], body, language)
 
 

@@ -9,6 +9,8 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
+import polars as pl
+
 from gridpact.core.errors import InputError
 from gridpact.core.files import write_atomically
 from gridpact.core.spreadsheets import cell_text
@@ -18,6 +20,8 @@ from gridpact.simulation.reports.member.page import FOLDER, page_name
 
 COLUMN = "participant"
 """The only CSV column that identifies members."""
+_KEYWORD_COLUMNS = ("battery_mode", "planning", "kind")
+"""Columns of fixed words. Erasing a member called `hold` must leave other homes' rows."""
 _PARTS = (
     r"<details><summary>[^<]+</summary>.*?</details>",
     r"<tr\b.*?</tr>",
@@ -45,6 +49,12 @@ def _compile_id_pattern(participant: str) -> re.Pattern[str]:
     return re.compile(rf"(?:(?<![\w.-])|(?<=%0A)){re.escape(participant)}(?![\w-])")
 
 
+def _match_rows(participant: str) -> pl.Expr:
+    """Return the condition that a row of a table names a participant."""
+    texts = pl.col(pl.String, pl.Categorical, pl.Enum).exclude(_KEYWORD_COLUMNS)
+    return pl.any_horizontal(pl.lit(value=False), texts.cast(pl.String).eq_missing(participant))
+
+
 def file_names(path: Path, participant: str) -> bool:
     """Return whether a file mentions a participant."""
     if path.parent.name == FOLDER:
@@ -55,13 +65,7 @@ def file_names(path: Path, participant: str) -> bool:
             is not None
         )
     if path.suffix == ".parquet":
-        import polars as pl
-
-        table = pl.read_parquet(path)
-        return any(
-            (column.cast(pl.String) == participant).any()
-            for column in table.select(pl.col(pl.String, pl.Categorical, pl.Enum)).get_columns()
-        )
+        return not pl.read_parquet(path).filter(_match_rows(participant)).is_empty()
     if path.suffix == ".xlsx":
         from zipfile import ZipFile
 
@@ -104,12 +108,8 @@ def write_without(path: Path, participant: str) -> bool:
         StoreError: the write failed; the file is unchanged.
     """
     if path.suffix == ".parquet":
-        import polars as pl
-
         table, content = pl.read_parquet(path), io.BytesIO()
-        for column in table.select(pl.col(pl.String, pl.Categorical, pl.Enum)).columns:
-            table = table.filter(pl.col(column).cast(pl.String).ne_missing(participant))
-        table.write_parquet(content)
+        table.filter(~_match_rows(participant)).write_parquet(content)
         write_atomically(path, content.getvalue())
         return True
     is_own = path.parent.name == FOLDER and path.name == page_name(participant)

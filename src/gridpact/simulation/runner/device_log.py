@@ -48,12 +48,16 @@ class DeviceLog:
         self._homes, self._rows = homes, np.array(list(homes), np.int64)
         self._present: IntArray = np.arange(len(homes))
         self._totals = np.zeros((len(_TOTALS), len(homes)), np.int64)
-        self._values = np.zeros((len(fields(DeviceSeries)) - 1, len(homes), slots), np.int64)
         storages = (home.state.storage for home in homes.values())
         self._cell_uwh = np.array([storage.cell_uwh if storage else 1 for storage in storages])
-        names = tuple(home.home.participant_id for home in homes.values())
-        self.series = DeviceSeries(names, *self._values)
         self.fallback_plans: Counter[int] = Counter()
+        self.start_series(slots)
+
+    def start_series(self, slots: int) -> None:
+        """Begin empty series of this length."""
+        names = tuple(home.home.participant_id for home in self._homes.values())
+        self._values = np.zeros((len(fields(DeviceSeries)) - 1, len(names), slots), np.int64)
+        self.series = DeviceSeries(names, *self._values)
 
     def begin_day(self, rows: IntArray) -> None:
         """Name the members to which the following flows belong."""

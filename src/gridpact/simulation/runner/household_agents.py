@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.core.model.device_series import HomeSeries
 from gridpact.simulation.runner.baseline import simulate_baseline
 from gridpact.simulation.runner.market_agents import (
     AgentResults,
@@ -49,6 +50,20 @@ class HouseholdAgents:
     @staticmethod
     def prepare() -> None:
         """Do nothing; most markets have no solver to load."""
+
+    def record_series(self) -> HomeSeries | None:
+        """Return series that fill as the slots are delivered; None if no member has devices."""
+        population, traded = self._population, slice(self._profiles.history, None)
+        population.log.start_series(len(self._slots))
+        if not population.log.series.participant_ids:
+            return None
+        return HomeSeries(
+            population.log.series,
+            self._profiles.load_wh[:, traded],
+            self._profiles.pv_wh[:, traded],
+            population.spilled_wh,
+            population.metered_wh,
+        )
 
     def begin_day(self, first: int, end: int) -> None:
         """Forecast the day and let every home plan it."""

@@ -112,6 +112,7 @@ class ResultBuilder:
             own=outcome.own,
             grid=trader.lines.result() if trader.lines is not None else None,
             homes=outcome.homes,
+            home_series=trader.home_series,
             forecast=outcome.forecast,
             carbon=self._carbon(),
             gains=Gains(income[True], received_nano, -income[False], -paid_nano),

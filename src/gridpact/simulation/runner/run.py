@@ -7,6 +7,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES, VALIDATORS
@@ -43,6 +44,7 @@ def run_scenario(
     validators: int | None = None,
     trade_log: TradeLog | None = None,
     players: Callable[..., MarketAgents] | None = None,
+    keeps_series: bool = True,
 ) -> RunResult:
     """Trade all days of a scenario on a new ledger.
 
@@ -54,6 +56,7 @@ def run_scenario(
         progress: called with (completed slots, total slots, result of the latest slot).
         trade_log: receives all orders and trades.
         players: builds the simulated members; by default those of the scenario's market.
+        keeps_series: whether to record the homes' devices in every slot.
 
     Raises:
         InputError: the scenario's data are invalid, or the folder already holds a ledger.
@@ -76,7 +79,7 @@ def run_scenario(
                 folder,
                 progress,
                 validators,
-                players=players,
+                make_trader=partial(DayTrader, players=players, keeps_series=keeps_series),
                 log=trade_log,
             )
         )
@@ -108,7 +111,7 @@ async def _trade(
     progress: Progress | None,
     validators: int,
     *,
-    players: Callable[..., MarketAgents] | None,
+    make_trader: Callable[..., DayTrader],
     log: TradeLog | None,
 ) -> tuple[DayTrader, list[SlotResult], float | None]:
     """Return the trader, the slot results, and the execution time of an embedded engine."""
@@ -125,7 +128,7 @@ async def _trade(
         if engine_name == EMBEDDED
         else run_engine(engine_name, folder, genesis, program=program)
     ) as engine:
-        trader = DayTrader(engine, scenario, profiles, _make_wallet(keys, engine), players=players)
+        trader = make_trader(engine, scenario, profiles, _make_wallet(keys, engine))
         if module:
             homes = {v.party: folder.with_name(NETWORK) / v.party for v in genesis.validators}
             if is_checked:

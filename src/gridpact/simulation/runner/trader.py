@@ -50,6 +50,7 @@ from gridpact.simulation.runner.genesis import (
     registrations,
 )
 from gridpact.simulation.runner.grid_operator import DeliverableTrades, GridOperator
+from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.runner.market_agents import AgreedTrades, MarketAgents, PhysicalFlows
 from gridpact.simulation.runner.metering import Metering
 from gridpact.simulation.runner.outbox import Outbox
@@ -60,6 +61,7 @@ from gridpact.simulation.scenario.sources import list_sources
 
 if TYPE_CHECKING:
     from gridpact.core.model import Slot, TradeCut
+    from gridpact.core.model.device_series import HomeSeries
     from gridpact.core.quantize import IntArray
 
 Progress = Callable[[int, int, SlotResult], None]
@@ -87,6 +89,7 @@ class DayTrader:
     Args:
         clock: paces gate closures and the ends of slots and days.
         players: builds the simulated members; by default those of the scenario's market.
+        keeps_series: whether `home_series` records the homes' flows in every slot.
     """
 
     def __init__(
@@ -97,6 +100,8 @@ class DayTrader:
         wallet: Wallet,
         clock: MarketClock = BATCH,
         players: Callable[..., MarketAgents] | None = None,
+        *,
+        keeps_series: bool = False,
     ) -> None:
         self.scenario, self.profiles, self.clock = scenario, profiles, clock
         self.sources = list_sources(scenario, profiles.sources)
@@ -109,6 +114,9 @@ class DayTrader:
         day_ahead = getattr(self.players, "day_ahead", False)
         self.duties = SimulatedDuties(scenario, self.outbox, day_ahead=day_ahead)
         self.outbox.advance, self.outbox.solve = self.duties.advance, self.duties.solve
+        self.home_series: HomeSeries | None = None
+        if keeps_series and isinstance(self.players, HouseholdAgents):
+            self.home_series = self.players.record_series()
         self.resume_index: int | None = None
         """First slot in which the households trade, if the ledger has traded before."""
         network = scenario.network

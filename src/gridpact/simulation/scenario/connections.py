@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
     from gridpact.energy.tables.toml_table import TableReader
 
-FORMS = "simbench:CODE | pandapower:FILE | pgm:FILE | csv:FOLDER"
+FORMS = "simbench:CODE | pandapower:FILE | pgm:FILE | csv:FOLDER | none"
 RULES = {
     "pro_rata": CurtailmentRule.PRO_RATA,
     "last_in_first_out": CurtailmentRule.LAST_IN_FIRST_OUT,
@@ -108,7 +108,7 @@ def read_network(
     )
     if table.faulty("reference"):
         return policy, None
-    if not reference:
+    if reference in {"", "none"}:
         if of_grid is not None:
             table.refuse(POLICY_KEYS, "the scenario has no network.reference")
         return None, None

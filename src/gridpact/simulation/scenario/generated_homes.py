@@ -98,7 +98,8 @@ def generate_homes(
     sample = _read_home(table, sample_keys, replace(sites[0], pv="pv"), read_member)
     equipment = _draw_equipment(names, percents, seed)
     # As in the bundled village, a home that prefers nearby sellers has its feeder as its area.
-    areas = simbench.feeder_of_bus() if sample.preference.near and _is_simbench(offered) else {}
+    has_feeders = _is_simbench(offered) or (offered.of_grid and not offered.has_network)
+    areas = simbench.feeder_of_bus() if sample.preference.near and has_feeders else {}
     # Checking devices against the run's days is slow, and homes differ in few of their keys.
     models: dict[tuple[frozenset[str], str | None, bool], Member] = {}
     members = []

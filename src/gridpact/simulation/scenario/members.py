@@ -353,6 +353,8 @@ def _read_grid_assets(row: TableReader, offered: DataSources) -> _Assets:
             "behind the member's own meter; choose one at the same bus",
         )
     bus = load.bus if connections is None and not row.has("bus") else ""
+    if not offered.has_network:
+        row.refuse(("bus",), "the scenario has no network.reference")
     if connections is not None:
         bus = read_bus(row, connections, usual=load.bus)
         if (

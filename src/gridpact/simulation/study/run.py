@@ -68,7 +68,7 @@ def run_study(scenario: Scenario, cache: PhysicsCache | None = None) -> Study:
         except NotCoveredError as error:
             reasons = [str(error)]
     with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
-        result = run_scenario(scenario, Path(folder) / "ledger", engine=MEMORY)
+        result = run_scenario(scenario, Path(folder) / "ledger", engine=MEMORY, keeps_series=False)
     return summarize_run(result, reasons)
 
 

@@ -38,6 +38,7 @@ from gridpact.simulation.reports.export.columns import (
     SLOTS,
     VIOLATIONS,
 )
+from gridpact.simulation.reports.export.device_columns import DEVICE_SLOTS
 from gridpact.simulation.reports.export.tables import Table, frame_of, in_people_units, table_csv
 from gridpact.simulation.reports.names import labels_of
 
@@ -50,7 +51,7 @@ if TYPE_CHECKING:
 TABLES: tuple[Table[Any], ...] = (
     *(SLOTS, BILLS, BILL_LINES, CREDIT_NOTES),
     *(GRID_SLOTS, BRANCHES, BUSES, CUTS, PATHS, VIOLATIONS),
-    *(HOMES, SHORTFALLS),
+    *(HOMES, DEVICE_SLOTS, SHORTFALLS),
     *(CARBON_SLOTS, CARBON_STATEMENTS, CARBON_LINES, CARBON_MIX),
     *(USES, USES_BY_HOUR, ALLOWANCE_STATEMENTS),
     *(ORIGINS, MEMBERS),

@@ -64,7 +64,8 @@ class Table(Generic[Row]):
     """Table definition: a name, a source of rows, and columns."""
 
     name: str
-    rows: Callable[[RunResult], Iterable[Row]]
+    rows: Callable[[RunResult], Iterable[Row] | pl.DataFrame]
+    """Returns objects for the columns to read, or a data frame that has the columns already."""
     columns: tuple[Column[Row], ...]
 
 
@@ -105,10 +106,13 @@ def frame_of(result: RunResult, table: Table[Any]) -> pl.DataFrame:
     if table.name in result.frames:
         cached: pl.DataFrame = result.frames[table.name]
         return cached
-    rows = iter(table.rows(result))
-    parts = [build_frame([], table)]
-    while batch := list(islice(rows, ROWS_AT_ONCE)):
-        parts.append(build_frame(batch, table))
+    source, parts = table.rows(result), [build_frame([], table)]
+    if isinstance(source, pl.DataFrame):
+        parts.append(source.select(parts[0].columns))
+    else:
+        rows = iter(source)
+        while batch := list(islice(rows, ROWS_AT_ONCE)):
+            parts.append(build_frame(batch, table))
     frame = pl.concat(parts, rechunk=False)
     if len(frame) <= ROWS_KEPT_MAX:
         result.frames[table.name] = frame

@@ -43,6 +43,7 @@ from gridpact.simulation.reports.member.bill import (
     own_supplier,
     parts_table,
 )
+from gridpact.simulation.reports.member.devices import STYLE, DeviceCharts
 from gridpact.simulation.reports.member.energy import (
     energy_bars,
     green_section,
@@ -98,6 +99,7 @@ class MemberPages:
                 )
         self._papers = papers_by_member(result)
         self._paths = paths_by_member(result)
+        self._devices = DeviceCharts(result, result.home_series) if result.home_series else None
         self._changes: dict[str, Counter[str]] = defaultdict(Counter)
         self._allowances_nano: Counter[str] = Counter()
         for cycle in result.allowance_statements:
@@ -120,6 +122,7 @@ class MemberPages:
         total = money_fixed(due.sign * account.total_nano, self._digits)
         amount = tag("strong", total, NO_BREAK, self._currency)
         groups = bill_groups(account, self._market, due, self._digits)
+        devices = self._devices.render(participant) if self._devices else Html()
         body = joined(
             tag(
                 "header",
@@ -140,13 +143,14 @@ class MemberPages:
                     class_="comparison",
                 ),
                 self._energy(account, due),
+                devices,
                 paths_section(self._paths, participant),
                 origins_section(self._result, participant),
                 green_section(self._result, participant),
                 proofs_section(self._result, self._papers.get(participant, ()), self._digits),
             ),
         )
-        return still_document(f"{called}, {days}", body)
+        return still_document(f"{called}, {days}", body, style=STYLE if devices else "")
 
     def _format_days(self, participant: str) -> str:
         """Format the days of the run on which the participant was a member."""

@@ -1,0 +1,88 @@
+"""The table and charts of homes' devices, in a generated street without a grid."""
+
+from __future__ import annotations
+
+from datetime import date
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import polars as pl
+import pytest
+from tests.unit.simulation.scenario.test_generated_homes import build
+
+import gridpact
+from gridpact.simulation.reports.erasure import file_names, write_without
+from gridpact.simulation.reports.member import devices
+from gridpact.simulation.reports.member.page import MemberPages
+from gridpact.simulation.reports.member.panels import Band, TimeAxis, draw_panel
+from gridpact.simulation.runner.household_agents import HouseholdAgents
+from gridpact.simulation.scenario import load_scenario
+from gridpact.simulation.study.run import run_study
+
+DEVICES = ("battery_w", "vehicle_w", "heat_pump_w", "deferrable_w", "flexible_w")
+
+
+def build_street(**keys: Any) -> dict[str, Any]:
+    # The clocks change on this day, so the slots differ in length.
+    top = {"network": {"reference": "none"}, "first_day": date(2016, 3, 27), "slot_length_s": 7200}
+    return build(top | {"agents": {}} | keys, homes=6)
+
+
+@pytest.mark.parametrize("market", ["auction", "sharing", "bilateral", "requests", "blocks"])
+def test_rows_balance_and_add_up_to_the_totals_of_homes(market: str) -> None:
+    result = gridpact.run(build_street(market={"mechanism": market}), engine="memory")
+    table = result.device_slots
+    assert result.grid_slots.is_empty()
+    assert len(table) == len(result.homes) * len(result.slots) > 0
+    used_w = table.select(*DEVICES, "load_w", "spilled_w", "metered_net_w").sum_horizontal()
+    assert used_w.to_list() == pytest.approx(table["pv_w"].to_list(), abs=1e-6)
+    patterns = {member.participant_id: member.home for member in result.result.scenario.members}
+    for home in result.result.homes:
+        own, pattern = table.filter(participant=home.participant_id), patterns[home.participant_id]
+        sums_wh = own.select(pl.col(DEVICES[:3]) * pl.col("length_s") / 3600).sum().row(0)
+        battery_wh = home.charged_wh - home.discharged_wh
+        assert sums_wh == pytest.approx((battery_wh, home.vehicle_charged_wh, home.heat_pump_wh))
+        assert pattern is not None
+        for device, columns in (
+            (pattern.battery, ("battery_w", "battery_mode", "battery_soc_percent")),
+            (pattern.vehicles, ("vehicle_w",)),
+            (pattern.heat_pump, ("heat_pump_w", "indoor_c")),
+        ):
+            assert {own[name].count() for name in columns} == {len(own) if device else 0}
+        if pattern.battery:
+            drawable_wh = own["battery_soc_percent"][-1] / 100 * 5000 * 0.95
+            assert drawable_wh == pytest.approx(home.stored_left_wh, abs=2)
+    assert 0 < table["vehicle_soc_percent"].count() < table["vehicle_w"].count()
+
+
+def test_erasure_removes_only_the_rows_of_the_member(tmp_path: Path) -> None:
+    table = gridpact.run(build_street(), engine="memory", out=tmp_path / "out").device_slots
+    path, name = tmp_path / "out/tables/device_slots.parquet", table["participant"][0]
+    assert "follow" in table["battery_mode"]
+    assert file_names(path, name)
+    assert write_without(path, name)
+    assert write_without(path, "follow")
+    assert pl.read_parquet(path).equals(table.filter(pl.col("participant") != name))
+
+
+def test_only_homes_have_charts_and_long_runs_have_daily_steps(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    result = gridpact.run(build_street(days=3), engine="memory")
+    pages = MemberPages(result.result)
+    for limit, steps in ((400, len(result.slots)), (20, 3)):
+        monkeypatch.setattr(devices, "SLOTS_DRAWN_MAX", limit)
+        drawn = [name for name in pages.participants if f'"0 0 {steps} 240"' in pages.page(name)]
+        assert drawn == result.homes["participant"].to_list() != pages.participants
+
+
+def test_a_band_is_drawn_to_scale_and_leaves_gaps() -> None:
+    band = Band("", "", np.array([0, np.nan, 25]), np.array([50, np.nan, 100]))
+    assert 'd="M0 120H1V240H0zM2 0H3V180H2z"' in draw_panel("", TimeAxis(3, {}), [band])
+
+
+def test_a_study_on_the_ledger_records_no_series(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(HouseholdAgents, "record_series")
+    scenario = load_scenario("scenario.toml", build_street(market={"mechanism": "bilateral"}))
+    assert run_study(scenario).engine == "memory"
