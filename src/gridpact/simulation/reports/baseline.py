@@ -96,8 +96,8 @@ def compare_homes(homes: pl.DataFrame, homes_without_market: pl.DataFrame) -> di
     figures, facts = _sum_unpriced(homes, homes_without_market), {}
     if count := len(list_plain_homes(homes, homes_without_market)):
         owners = f"{count:,} of {len(homes):,} homes with devices"
-        subject = "the home's gain" if len(homes) == 1 else f"the gain of {owners}"
-        facts["Baseline"] = f"{subject} is {AGAINST_PLAIN}"
+        subject = "the home with devices" if len(homes) == 1 else owners
+        facts["Baseline"] = f"the gain of {subject} is {AGAINST_PLAIN}"
     for column, paired_name in UNPRICED.items():
         values = figures[column], figures[paired_name]
         if abs(values[0] - values[1]) > (RESERVE_TOLERANCE_WH if column in RESERVES else 0):
