@@ -40,6 +40,7 @@ from gridpact.node.signer.keyfile import PASSPHRASE
 
 pytestmark = pytest.mark.usefixtures("quick_keys")
 PERIOD, INVOICE = "2026-11", "documents/2026-11/2026-0001.pdf"
+DATED = "--date", "2026-12-03"  # The invoice's number has the year of this date.
 
 
 @pytest.fixture(scope="module")
@@ -109,7 +110,7 @@ def move_clock(monkeypatch, seconds):
 
 def test_closing_anchors_the_invoices_and_shows_the_parent_only_hashes(parent, folder, tmp_path):
     add_member(folder)
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *DATED)
     for source in (parent.address, parent.folder):
         assert verify(folder, source)["anchor"]["community"].startswith("c-")
         report = audit(folder, source)
@@ -143,7 +144,7 @@ def test_closing_anchors_the_invoices_and_shows_the_parent_only_hashes(parent, f
 
 
 def test_verify_rejects_an_invoice_of_another_community(parent, folder):
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *DATED)
     command = "verify", folder / INVOICE, "--parent", parent.address
     assert parent.address in run(*command)
     name = list_anchored(parent, folder)["community"]
@@ -155,7 +156,7 @@ def test_verify_rejects_an_invoice_of_another_community(parent, folder):
 
 
 def test_a_folder_that_never_asked_the_parent_does_not_deny_its_anchors(folder):
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *DATED)
     shutil.rmtree(folder / ANCHORING)  # as after a takeover
     assert set(list_warnings(folder)) == {"anchor_lag", "anchors_not_admitted"}
     assert "no anchor" not in run("community", "status", folder)
@@ -185,7 +186,7 @@ def test_an_invoice_from_an_outage_verifies_later(parent, folder, monkeypatch):
         set_parent(folder, address)
         contact.write_text(contact.read_text().replace(parent.address, address))
         monkeypatch.setattr(anchoring, "COMMAND_WAIT_S", 0.05)
-        closed = call("community", "close", folder, PERIOD)
+        closed = call("community", "close", folder, PERIOD, *DATED)
     assert (closed.code, "not anchored" in closed.err) == (0, True)
     assert {"parent_unreachable", "documents_unanchored"} <= set(list_warnings(folder))
     assert "! 2 documents" in run("community", "status", folder)
@@ -210,7 +211,7 @@ def test_a_rewrite_is_found_until_the_parent_accepts_it_as_a_restore(
     rewritten = shutil.copytree(folder, tmp_path / "other" / "c")
     kept_height = list_anchored(parent, folder)["height"]
     add_member(folder)
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *DATED)
     assert not audit(rewritten, parent.address)["ok"]  # It lacks the anchored blocks.
     with monkeypatch.context() as patch:  # A validator would fetch them from its partners.
         patch.setattr("gridpact.community.views.anchoring.runs_by_itself", lambda _: True)
@@ -219,7 +220,7 @@ def test_a_rewrite_is_found_until_the_parent_accepts_it_as_a_restore(
         run("parent", "request", rewritten, "-o", tmp_path / "request", "--discard-anchors")
 
     add_member(rewritten, "Zoe")
-    run("community", "close", rewritten, PERIOD)
+    run("community", "close", rewritten, PERIOD, *DATED)
     assert json.loads(run("audit", rewritten, "--json"))["ok"]
     [violation] = audit(rewritten, parent.address)["violations"]
     assert f"after block {kept_height} " in violation
@@ -242,7 +243,7 @@ def test_a_rewrite_is_found_until_the_parent_accepts_it_as_a_restore(
 
 
 def test_a_market_after_a_move_is_anchored_once_a_day(parent, folder, monkeypatch):
-    run("community", "close", folder, PERIOD)
+    run("community", "close", folder, PERIOD, *DATED)
     monkeypatch.setenv(PASSPHRASE, "secret")
     write_atomically(folder.parent / "new.pass", b"secret", OWNER_ONLY)
     run("community", "key", folder, "--new-passphrase-file", folder.parent / "new.pass")
