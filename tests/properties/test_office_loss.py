@@ -10,7 +10,7 @@ from tests.support.searches import cases
 from gridpact.node.office_copy.status import CopyStatus
 
 
-@cases("seed", range(3, 9), range(9, 39))
+@cases("seed", range(3, 6), range(6, 39))
 def test_all_that_has_left_is_restored_and_the_next_month_is_the_twins(seed):
     run_sequence(seed, Counter(), KINDS[seed % len(KINDS)])
 

@@ -10,7 +10,7 @@ from tests.support.ended_days import end_period
 from tests.support.searches import seeds
 
 
-@seeds(3, 30)
+@seeds(2, 30)
 def test_totals_follow_the_timeline_unless_a_question_is_open(seed):
     run_sequence(seed, Counter(), TimelineSequence)
 

@@ -28,6 +28,13 @@ def list_recordings(*parts: str) -> list[Path]:
     return folders
 
 
+def split_recordings(folders: list[Path]) -> tuple[list[Path], list[Path]]:
+    """Return the folders of the last release with each version of the rules, and the others."""
+    last = {release.rules: release.commit for release in list_releases()}.values()
+    sample = [folder for folder in folders if folder.parent.name in last]
+    return sample, [folder for folder in folders if folder not in sample]
+
+
 def name_recording(folder: Path) -> str:
     return f"{folder.parent.name}/{folder.name}"
 

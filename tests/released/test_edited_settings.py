@@ -3,12 +3,17 @@
 import json
 import re
 
-import pytest
 from tests.released import offices
 from tests.released.community import bill_october, run_office
-from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
+from tests.released.recordings import (
+    PASSPHRASE,
+    copy_private,
+    list_recordings,
+    name_recording,
+    split_recordings,
+)
 from tests.released.test_offices import resume_trading
-from tests.support.searches import search
+from tests.support.searches import cases
 
 RESUME = {
     "community": bill_october,
@@ -18,10 +23,7 @@ RESUME = {
 EDITS = {"shared": 20, "delivered": 15, "fee_per_month": 4, "vat": '"standard"'}
 
 
-@search
-@pytest.mark.parametrize(
-    "released", [path for part in RESUME for path in list_recordings(part)], ids=name_recording
-)
+@cases("released", *split_recordings(list_recordings(*RESUME)), ids=name_recording)
 def test_edited_settings_reach_no_invoiced_day(released, tmp_path, monkeypatch):
     monkeypatch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
     folder = copy_private(released, tmp_path / "copy")

@@ -14,7 +14,8 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.released.feeding import Next, Stays, go_on
-from tests.released.recordings import Release, list_releases
+from tests.released.recordings import Release, list_releases, name_recording, split_recordings
+from tests.support.searches import cases
 
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.proof_values import open_claim
@@ -114,6 +115,7 @@ def test_its_proofs_hold_without_it(released: Path, stays: Stays) -> None:
     assert len(proofs) > 1
 
 
+@cases("released", *split_recordings(FOLDERS), ids=name_recording)
 def test_it_is_read_where_nobody_may_write(released: Path, ledger: Path, stays: Stays) -> None:
     """Proofs, a member's export, a snapshot; from that a new folder begins."""
     root = bytes.fromhex(stays.record)

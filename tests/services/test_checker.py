@@ -109,6 +109,11 @@ def pool() -> Iterator[ProcessPoolExecutor]:
         yield executor
 
 
+def list_released_checkers() -> list[Path]:
+    """Return each different page once, since several releases have the same one."""
+    return list({path.read_bytes(): path for path in list_recordings("checker.html")}.values())
+
+
 def check_file(page: Page, data: bytes, code: str) -> tuple[str, str]:
     """Submit a file and a check code; return the rejection reason and the displayed text."""
     page.set_input_files("#file", {"name": "x.pdf", "mimeType": "", "buffer": data})
@@ -183,7 +188,7 @@ def test_the_page_checks_who_confirmed_the_readings(page, browser, pool, issued,
     assert "but the office" in page.inner_text("#result .readings")
     with browser.new_context() as context:
         saved = context.new_page()
-        for checker in list_recordings("checker.html"):
+        for checker in list_released_checkers():
             saved.goto(checker.as_uri())
             assert check_file(saved, path.read_bytes(), code)[0] == ""
 
@@ -226,11 +231,12 @@ def test_corrected_invoices_verify_with_released_checkers(mode, browser, pool, t
     documents = pool.submit(correct_november, tmp_path, mode).result()
     with browser.new_context() as context:
         page = context.new_page()
-        for checker in list_recordings("checker.html"):
+        for checker in list_released_checkers():
             page.goto(checker.as_uri())
             for path, code in documents:
                 assert (path.name, check_file(page, path.read_bytes(), code)[0]) == (path.name, "")
-                assert call("verify", path, "--root", code).code == 0
+    for path, code in documents:
+        assert call("verify", path, "--root", code).code == 0
 
 
 @pytest.mark.parametrize(
@@ -249,11 +255,11 @@ def test_every_checker_proves_all_energy_of_a_short_correction(
     documents = [item for item in close_period(office, "2026-12") if item.layout]
     assert [sum(bool(row.label) for row in list_shown_rows(item)) for item in documents] == rows
     (present := tmp_path / "check.html").write_text(checker_page(), "utf-8")
-    released = list_recordings("checker.html")
-    assert {"bed4719a", "42ac1a97"} <= {path.parent.name for path in released}  # 0.2.0 and 0.3.2
+    releases = {path.parent.name for path in list_recordings("checker.html")}
+    assert {"bed4719a", "42ac1a97"} <= releases  # 0.2.0 and 0.3.2
     with browser.new_context(locale="en-GB") as context:
         page = context.new_page()
-        for checker, document in product((*released, present), documents):
+        for checker, document in product((*list_released_checkers(), present), documents):
             page.goto(checker.as_uri())
             data = trading.find_pdf(office.folder, document).read_bytes()
             assert check_file(page, data, document.check_code)[0] == ""

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from threading import Event, Thread
 from typing import Any
 
 import uvicorn
+from litestar import Litestar
+from tests.support.site_client import borrow_app
 from tests.support.waiting import HANG_S
 
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.site import Site
 
@@ -23,8 +24,7 @@ class Served(uvicorn.Server):
 
     address: str
 
-    def __init__(self, site: Site | SetupApp) -> None:
-        app = make_app(site, HOSTS) if isinstance(site, Site) else site
+    def __init__(self, app: Litestar | SetupApp) -> None:
         super().__init__(uvicorn.Config(app, port=0, log_level="error"))
         self.begun = Event()
 
@@ -43,12 +43,13 @@ class Served(uvicorn.Server):
 @contextmanager
 def serving(site: Site | SetupApp) -> Iterator[Served]:
     """Serve a site until the test is over."""
-    server = Served(site)
-    thread = Thread(target=server.run)
-    thread.start()
-    assert server.begun.wait(HANG_S)
-    try:
-        yield server
-    finally:  # also when the test fails, or its process would never end
-        server.should_exit = True
-        thread.join()
+    with borrow_app(site, HOSTS) if isinstance(site, Site) else nullcontext(site) as app:
+        server = Served(app)
+        thread = Thread(target=server.run)
+        thread.start()
+        assert server.begun.wait(HANG_S)
+        try:
+            yield server
+        finally:  # also when the test fails, or its process would never end
+            server.should_exit = True
+            thread.join()

@@ -11,12 +11,21 @@ _idle_apps = defaultdict(list)
 
 
 @contextmanager
-def connect(site, host="testserver.local", address=""):
-    """Serve a site to a client in this process."""
+def borrow_app(site, hosts, address=""):
+    """Yield a site's application, whose lifespan must have ended when the block does."""
     idle = _idle_apps[tuple(handler for part in site.parts for handler in part.handlers)]
     app = idle.pop() if idle else build_routes(site)
-    attach_site(app, site, [host], address)
-    with TestClient(app, base_url=f"http://{host}") as client:
-        yield client
+    attach_site(app, site, hosts, address)
+    yield app
     app.state.clear()
     idle.append(app)
+
+
+@contextmanager
+def connect(site, host="testserver.local", address=""):
+    """Serve a site to a client in this process."""
+    with (
+        borrow_app(site, [host], address) as app,
+        TestClient(app, base_url=f"http://{host}") as client,
+    ):
+        yield client

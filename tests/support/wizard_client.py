@@ -1,13 +1,13 @@
 """A test client for the setup wizard, and for the site to which it hands over."""
 
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 from litestar.testing import TestClient
+from tests.support.site_client import borrow_app
 from tests.support.web_forms import submit
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.app import make_app
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.setup.app import SetupApp
 
@@ -23,9 +23,9 @@ def serve(wizard):
 
     def open_app(key):
         sites.append(add_duties(open_site(wizard.folder, key)))
-        return make_app(sites[0], HOSTS)
+        return apps.enter_context(borrow_app(sites[0], HOSTS))
 
-    with TestClient(SetupApp(wizard, HOSTS, open_app)) as client:
+    with ExitStack() as apps, TestClient(SetupApp(wizard, HOSTS, open_app)) as client:
         client.headers["accept-language"], client.sites = "en", sites
         yield client
     for site in sites:
