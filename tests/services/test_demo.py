@@ -221,7 +221,7 @@ def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
         april, may = (view.get(provenance_key(m), Provenance).days for m in ("2026-04", "2026-05"))
     assert [(day.witnesses, day.releasers) for day in april] == [(["town"], [])] * 30
     assert [day.day for day in may if day.releasers] == ["2026-05-20", "2026-05-21"]
-    assert not {"readings-disputed", "notices-open"} & list_conditions(homes["bank"])
+    wait_until(lambda: not {"readings-disputed", "notices-open"} & list_conditions(homes["bank"]))
     contact = read_contact(demo.folder, Office.open(demo.folder).settings.parent)
     assert compare_with_anchors(demo.folder, contact).latest
     assert audit_ledger(homes["town"] / LEDGER).violations == []

@@ -13,10 +13,11 @@ from gridpact.community.actions.backups.takeover_keys import DEPUTY_KEY
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.imports.gap_filling import plan_gap_filling
 from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.oversight import plan_release, release_readings
+from gridpact.community.actions.oversight import acknowledge_notices, plan_release, release_readings
 from gridpact.community.actions.voting import cast_vote, submit_proposal
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.governance.notice_summaries import summarize_notices
 from gridpact.community.governance.pending_readings import PendingSpan
 from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
@@ -35,6 +36,8 @@ from gridpact.lab.demo_village.village import (
     list_households,
 )
 from gridpact.ledger.oversight.pending import Cause, list_pending_days
+from gridpact.ledger.oversight.types import NoticeKind
+from gridpact.node.client.submission import wait_until_current
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.signer.keyfile import new_key, unlock
 from gridpact.operations.view import read_ledger
@@ -77,6 +80,8 @@ def write_history(folder: Path) -> None:
         for period in INVOICED:
             issue_date = office.settings.days_of(period)[1] + timedelta(days=4)
             close(office, period, key, issue_date)
+            if home := locate_validators(folder).get(RELEASER):
+                _acknowledge_fees(home)
             delivered = datetime.combine(issue_date, time(18))
             hand_over(office, period, letters_of(office, period), delivered)
             _collect(office, issue_date, key, is_last=period == INVOICED[-1])
@@ -108,6 +113,14 @@ def _release_estimates(home: Path, days: Sequence[date]) -> None:
         for day in pending
     ]
     release_readings(home, key, PendingSpan(silent))
+
+
+def _acknowledge_fees(home: Path) -> None:
+    """Let a partner acknowledge the first fees, so that the demo begins without a warning."""
+    wait_until_current(home / LEDGER)
+    with read_ledger(home / LEDGER) as view:
+        notices = [n for n in summarize_notices(view) if n.notice.kind == NoticeKind.FIRST_FEES]
+    acknowledge_notices(home, unlock(home / DUTY_KEY), notices)
 
 
 def _awaits_witness(folder: Path, days: Sequence[date]) -> bool:
