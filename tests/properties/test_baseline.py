@@ -1,7 +1,7 @@
 """Each reported gain equals the difference between two independent runs.
 
 The second run is a complete one on a ledger, in an auction whose network fee forbids all trade. It
-never uses the result of a paired run: only its members' bills are read.
+takes only each home's choice of controller from the paired run.
 """
 
 import datetime as dt
@@ -17,7 +17,7 @@ from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.model import Forecasting, Settlement
 from gridpact.core.model.assets import Planning
 from gridpact.simulation.comparison.metrics import market_day
-from gridpact.simulation.reports.baseline import collect_baseline_facts
+from gridpact.simulation.reports.baseline import AGAINST_PLAIN, collect_baseline_facts
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.member.page import MemberPages
 from gridpact.simulation.reports.summary import run_json
@@ -96,8 +96,21 @@ def set_registers(scenario, name):
     return replace(scenario, members=tuple(members))
 
 
-def run_without_market(street, **changes):
+def set_plannings(scenario, homes):
+    """Give each home the planning that a table `homes` names."""
+    names = dict(homes.select("participant", "planning").iter_rows())
+    members = (
+        replace(m, home=replace(m.home, planning=Planning[names[m.participant_id].upper()]))
+        if m.participant_id in names
+        else m
+        for m in scenario.members
+    )
+    return replace(scenario, members=tuple(members))
+
+
+def run_without_market(street, market, **changes):
     scenario = set_registers(load(street), "plant")
+    scenario = set_plannings(scenario, summarize_run(market.result).homes_without_market)
     tariff = replace(scenario.tariff, network_fee_micro_per_kwh=300_000)
     result = gridpact.run(replace(scenario, tariff=tariff, **changes), engine="memory")
     assert result.slots["traded_wh"].sum() == 0
@@ -132,11 +145,11 @@ def test_gains_in_an_order_book_are_the_difference_of_two_runs(planning, tmp_pat
     street = draw_street(tmp_path, int(planning), planning)
     street["grid_charges"] = {"capacity_per_kw_month": 4.0, "distance_per_ohm": 0.01}
     street["agents"] = {"peak_premium": 0.1}
-    alone = run_without_market(street)
     settlements = ("metered", "firm")
     for settlement in sized([settlements[planning % 2]], settlements):
         scenario = set_registers(load(street, market={"settlement": settlement}), "plant")
         market = gridpact.run(scenario, engine="memory")
+        alone = run_without_market(street, market)
         check_gains(market, alone)
         assert {"plant", "battery"} <= set(market.result.changed_members)
         assert market.slots["curtailed_wh"].sum() > 0
@@ -164,31 +177,60 @@ def test_gains_in_other_markets_are_the_difference_of_two_runs(
     market = gridpact.run(scenario, market=mechanism, engine="memory")
     # Members of a sharing community place no orders, and are simulated without forecast errors.
     changes = {"forecasting": Forecasting.CERTAIN} if mechanism == "sharing" else {}
-    check_gains(market, run_without_market(street, **changes))
+    check_gains(market, run_without_market(street, market, **changes))
     assert changed in market.result.changed_members
 
 
 @pytest.mark.parametrize("planning", [Planning.SELF_CONSUMPTION, Planning.ARBITRAGE])
-def test_only_a_battery_for_self_consumption_stores_unsold_energy(planning, tmp_path):
+def test_unsold_energy_changes_no_battery(planning, tmp_path):
     street = draw_street(tmp_path, 1, planning)
     street["network"]["vm_max_pu"] = 1.2
     street["participant"].pop()  # Without the shop, much of the surplus finds no buyer.
     scenario = set_registers(load(street, market={"settlement": "firm"}), "plant")
     market = gridpact.run(scenario, engine="memory")
     assert market.slots["curtailed_wh"].sum() == 0
-    is_changed = "battery" in market.result.changed_members
-    assert is_changed == (planning is Planning.SELF_CONSUMPTION)
-    check_gains(market, run_without_market(street))
+    assert "battery" not in market.result.changed_members
+    check_gains(market, run_without_market(street, market))
 
 
 def test_nothing_is_simulated_twice_if_the_market_changes_nothing(tmp_path, monkeypatch):
-    street = draw_street(tmp_path, 5, Planning.ARBITRAGE)
+    street = draw_street(tmp_path, 5, Planning.SELF_CONSUMPTION)
+    for member in street["participant"][3:5]:  # Only the boiler and the car can be shifted.
+        member["planning"] = "plain"
     street["network"]["vm_max_pu"] = 1.2
     monkeypatch.setattr(baseline, "Population", None)
     study = run_study(load(street))
     assert study.slots["traded_wh"].sum() > 0
     assert study.slots["net_without_market_wh"].equals(study.slots["metered_net_wh"])
     assert all(account.baseline_nano == account.at_tariffs_nano for account in study.accounts)
+
+
+def draw_misleading_street(folder, planning):
+    """Return a street whose boiler waits for a sun that shone only before the run."""
+    street = draw_street(folder, 1, planning)
+    night = {"days": "all", "from": "00:00", "to": "03:00", "retail": 0.2}
+    street["tariff"] = TARIFF | {"window": [night]}
+    sun = pl.col("pv0") * (pl.col("time").dt.date() < street["first_day"])
+    street["profiles"]["frame"] = street["profiles"]["frame"].with_columns(sun=sun)
+    street["participant"][3]["pv"] = "sun"
+    return street
+
+
+def test_only_a_home_whose_planner_loses_is_measured_against_plain(tmp_path):
+    street = draw_misleading_street(tmp_path, Planning.SELF_CONSUMPTION)
+    market = gridpact.run(load(street), engine="memory")
+    study = run_study(load(street))
+    plain = run_study(load(draw_misleading_street(tmp_path, Planning.PLAIN)))
+    own, others = ({a.participant_id: a.baseline_nano for a in s.accounts} for s in (study, plain))
+    assert own == by_member(market, "without_market_nano")
+    saved_nano = DAYS * 6_000 * (320_000 - 200_000)
+    assert own["boiler"] == others["boiler"]
+    assert own["boiler"] == by_member(market, "at_tariffs_nano")["boiler"] + saved_nano
+    assert own["car"] > others["car"]
+    assert run_json(market.result, None)["baseline"]["plain_homes"] == 1
+    assert [s.sum_tables()["plain_homes"].item() for s in (study, plain)] == [1, 0]
+    pages = MemberPages(market.result)
+    assert [AGAINST_PLAIN in pages.page(name) for name in ("boiler", "car")] == [True, False]
 
 
 def build_pair(folder, pv_kw, load_kw):
@@ -268,7 +310,7 @@ def test_nobody_trades_or_runs_devices_outside_its_membership(mechanism, tmp_pat
         ("car", str(second)),
     }
     if mechanism == "auction":
-        alone = run_without_market(street)
+        alone = run_without_market(street, market)
         with_nano, without_nano = by_member(market, "total_nano"), by_member(alone, "total_nano")
         gains_nano = {name: with_nano[name] - without_nano[name] for name in with_nano}
         assert by_member(market, "difference_nano") == gains_nano
@@ -276,7 +318,11 @@ def test_nobody_trades_or_runs_devices_outside_its_membership(mechanism, tmp_pat
 
 
 def test_a_different_final_charge_is_reported(tmp_path):
-    market = gridpact.run(load(draw_street(tmp_path, 1, Planning.ARBITRAGE)), engine="memory")
+    street = draw_street(tmp_path, 1, Planning.LOCAL_MARKET)
+    street["participant"][1]["battery"] = BATTERY | {"charge_w": 9_000}
+    # In the evening, neighbours pay more than the energy is worth at the end.
+    evening = {"days": "all", "from": "18:00", "to": "21:00", "retail": 0.9}
+    market = gridpact.run(load(street, tariff=TARIFF | {"window": [evening]}), engine="memory")
     result = market.result
     own, paired = result.homes[0], result.homes_without_market[0]
 

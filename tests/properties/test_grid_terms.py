@@ -5,6 +5,7 @@ from dataclasses import replace
 from fractions import Fraction
 
 import pytest
+from tests.properties.test_baseline import build_pair, draw_street, load, set_plannings
 from tests.properties.test_studies import BATTERY_HOME, compare_paths, draw_scenario
 
 from gridpact.core.model import LineKind, Settlement, VehiclePattern
@@ -57,16 +58,29 @@ def draw_charged_scenario(seed):
     return replace(scenario, members=members, grid_charges=charges, import_limits=limits)
 
 
+def charge_two_areas(scenario, fee_micro_per_kwh, **changes):
+    """Put the members alternately into two areas, with a fee between them."""
+    members = tuple(
+        replace(member, preference=Preference(f"area-{row % 2}", 0, 0))
+        for row, member in enumerate(scenario.members)
+    )
+    charges = GridCharges(0, 0, fee_micro_per_kwh)
+    return replace(scenario, members=members, network=None, grid_charges=charges, **changes)
+
+
 def test_arrays_equal_the_engine_memory_and_gains_include_the_charges(tmp_path):
     cases = Counter()
-    for seed in (0, 1, 2, 3, 6):  # In the last, the market changes a member's peak.
-        scenario = draw_charged_scenario(seed)
+    # A small charge lets the market change a member's peak.
+    street = draw_street(tmp_path, 1, Planning.LOCAL_MARKET)
+    cheap = load(street, grid_charges={"capacity_per_kw_month": 0.1})
+    for scenario in (*map(draw_charged_scenario, range(4)), cheap):
         compare_paths(scenario, tmp_path)
-        plain = run_study(replace(scenario, grid_charges=None)).accounts
-        for account, before in zip(run_study(scenario).accounts, plain, strict=True):
+        for account in run_study(scenario).accounts:
+            trade_nano = account.purchases_nano + account.sales_nano + account.fees_nano
+            grid_nano = account.grid_import_nano + account.grid_export_nano
+            charges_nano = account.location_fees_nano + account.capacity_nano
+            assert account.total_nano == trade_nano + grid_nano + charges_nano
             capacity_nano = account.capacity_nano - account.capacity_without_market_nano
-            change_nano = account.location_fees_nano + capacity_nano
-            assert account.difference_nano == before.difference_nano + change_nano
             cases["distance" if scenario.network else "regional"] -= account.location_fees_nano
             cases["capacity"] -= account.capacity_nano
             cases["other peak"] += abs(capacity_nano)
@@ -75,9 +89,9 @@ def test_arrays_equal_the_engine_memory_and_gains_include_the_charges(tmp_path):
 
 @pytest.mark.parametrize("market", ["auction", "sharing", "bilateral", "requests", "blocks"])
 def test_regional_fee_is_paid_on_the_share_of_energy_from_other_areas(market, tmp_path):
-    result = run_scenario(
-        replace(draw_charged_scenario(0), mechanism=market, gates=0), tmp_path, engine="memory"
-    )
+    street = load(draw_street(tmp_path, 1, Planning.PLAIN), days=1)
+    scenario = charge_two_areas(street, REGIONAL, mechanism=market)
+    result = run_scenario(scenario, tmp_path / "run", engine="memory")
     slots = defaultdict(Counter)
     for paper in (*result.bills, *result.credits):
         for line in paper.lines:
@@ -96,6 +110,33 @@ def test_regional_fee_is_paid_on_the_share_of_energy_from_other_areas(market, tm
     for account in accounts_of(result):
         rounding_nano = expected_nano[account.participant_id] + account.location_fees_nano
         assert 0 <= rounding_nano <= account.bought_wh
+
+
+def build_remote_pair(folder, fee_micro_per_kwh, **changes):
+    """Return a seller and a buyer of 24 kWh in different areas, with a price band of 0.19."""
+    return charge_two_areas(build_pair(folder, 1, 1), fee_micro_per_kwh, **changes)
+
+
+@pytest.mark.parametrize(
+    ("settlement", "fee", "gain_micro_per_kwh"),
+    [
+        (Settlement.FIRM, 140_000, 25_000),
+        (Settlement.METERED, 140_000, 25_000),
+        (Settlement.FIRM, 200_000, 0),
+        (Settlement.METERED, 200_000, -10_000),  # Without any bid, it would lose 105,000.
+    ],
+)
+def test_a_buyer_deducts_the_fee_from_its_limit(settlement, fee, gain_micro_per_kwh, tmp_path):
+    scenario = build_remote_pair(tmp_path, fee, settlement=settlement)
+    compare_paths(scenario, tmp_path)
+    assert run_study(scenario).accounts[0].difference_nano == 24_000 * gain_micro_per_kwh
+
+
+@pytest.mark.parametrize("market", ["bilateral", "requests", "blocks"])
+@pytest.mark.parametrize("fee", [140_000, 200_000])
+def test_a_buyer_loses_nothing_by_the_fee_in_other_markets(market, fee, tmp_path):
+    buyer, _ = run_study(build_remote_pair(tmp_path, fee, mechanism=market)).accounts
+    assert buyer.difference_nano >= 0
 
 
 def test_no_slot_exceeds_a_limit_with_or_without_the_market(monkeypatch):
@@ -124,7 +165,9 @@ def test_total_without_the_market_equals_that_of_an_independent_run(seed):
         replace(slot, network_fee_micro_per_kwh=1_000_000) for slot in scenario.profiles.prices
     ]
     profiles = replace(scenario.profiles, prices=tuple(prices))
+    study = run_study(scenario)
+    scenario = set_plannings(scenario, study.homes_without_market)
     alone = run_study(replace(scenario, profiles=profiles, settlement=Settlement.METERED))
-    assert [
-        (a.baseline_nano, a.capacity_without_market_nano) for a in run_study(scenario).accounts
-    ] == [(a.total_nano, a.capacity_nano) for a in alone.accounts]
+    assert [(a.baseline_nano, a.capacity_without_market_nano) for a in study.accounts] == [
+        (a.total_nano, a.capacity_nano) for a in alone.accounts
+    ]

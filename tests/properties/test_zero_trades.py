@@ -1,4 +1,4 @@
-"""An order book in which nothing trades gives every member a gain of exactly 0."""
+"""An order book in which nothing trades gives no member a gain."""
 
 import datetime as dt
 from itertools import product
@@ -63,14 +63,17 @@ CASES.remove((Planning.SELF_CONSUMPTION, "firm", True))  # This battery stores u
 
 @search
 @pytest.mark.parametrize(("planning", "settlement", "has_pv"), CASES)
-def test_nobody_gains_or_loses_without_trades(planning, settlement, has_pv):
+def test_without_trades_nobody_gains_and_only_a_poor_planner_loses(planning, settlement, has_pv):
     # The seed decides which homes have a boiler. Three homes include both kinds with any seed.
     for seed in range(2 if has_pv else sized(1, 2)):
         scenario = draw_street(seed, planning, settlement, has_pv)
         market = gridpact.run(scenario, engine="memory")
         assert market.slots["orders"].sum() > 0
         assert market.slots["traded_wh"].sum() == 0
-        assert set(market.members["difference_nano"]) == {0}
-        assert not market.result.changed_members
-        study = run_study(scenario)
-        assert study.slots["net_without_market_wh"].equals(study.slots["metered_net_wh"])
+        paired = market.result.homes_without_market
+        poor = {home.participant_id for home in paired if home.planning is not planning}
+        for name, gain_nano in market.members.select("participant", "difference_nano").rows():
+            assert gain_nano < 0 if name in poor else gain_nano == 0
+        assert set(market.result.changed_members) == poor
+        columns = ["metered_net_wh", "net_without_market_wh"]
+        assert run_study(scenario).slots[columns].equals(market.slots[columns])
