@@ -22,6 +22,7 @@ DEVICES = """
 input_number:
   battery_power: {min: -10, max: 10, step: 0.001, initial: 0}
   export_limit: {min: 0, max: 30, step: 0.001, initial: 30}
+  surplus: {min: -30, max: 30, step: 0.001, initial: 0}
   stored: {min: -1, max: 100, step: 0.001, initial: -1}
 template:
   - number:
@@ -46,6 +47,7 @@ template:
         state: "{{ states('input_number.stored') }}"
         availability: "{{ states('input_number.stored') | float(-1) >= 0 }}"
         unit_of_measurement: "%"
+      - {name: Home surplus, state: "{{ states('input_number.surplus') }}"}
       - {name: Power photovoltaics, state: "5500", unit_of_measurement: W}
       - {name: Power load no var loads, state: "1000", unit_of_measurement: W}
 recorder: {commit_interval: 0}
@@ -96,6 +98,9 @@ class HomeAssistant:
 
     def call(self, action, **data):
         self.http.post(f"/api/services/{action.replace('.', '/')}", json=data).raise_for_status()
+
+    def set_surplus(self, power_kw):
+        self.call("input_number.set_value", entity_id="input_number.surplus", value=power_kw)
 
     def set_charge(self, percent):
         self.call("input_number.set_value", entity_id="input_number.stored", value=percent)

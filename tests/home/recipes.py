@@ -6,11 +6,13 @@ The market's clock is stepped, and the server is stopped while it moves.
 import re
 from contextlib import ExitStack, contextmanager
 
+import numpy as np
 import pytest
 from tests.home.programs import run_emhass, run_home_assistant
 from tests.services.test_meter import broker  # noqa: F401 - a fixture
 from tests.services.test_trading_meter import is_serving, start
 from tests.support import weak_feeder
+from tests.support.battery_street import found_sunny_street
 from tests.support.home_battery import (
     CAPACITY_KWH,
     EFFICIENCY,
@@ -25,13 +27,16 @@ from tests.support.node_runs import wait_until
 from tests.support.trading_community import run
 from tests.unit.apps.web.member.member_client import browse
 
+from gridpact.community.membership.battery_plans import find_mode_plan
 from gridpact.community.membership.battery_reports import read_battery_report
 from gridpact.community.office import MARKET, Office
 from gridpact.core.model import Side
 from gridpact.ledger.rules.grid_limits import find_limit_wh, list_limits
 from gridpact.node.runtime.ports import free_ports
+from gridpact.operations.agents.controller import Mode, compute_setpoints_wh
 
 BATTERY, SETPOINT = "number.battery_power", "sensor.gridpact_meter_battery_setpoint"
+MODE = "sensor.gridpact_meter_battery_mode"
 
 
 @pytest.fixture
@@ -110,6 +115,45 @@ def test_a_battery_follows_http_and_its_charge_changes_the_bid(tmp_path, port):
             assert home.read("number.inverter_export_limit") == 30
     advance(folder, "10:55")
     assert read_bid_percents(folder)[12] == expect_percent(percent, 40 / 60 + 1)
+
+
+def check_controller(home, mode, battery_wh, net_wh):
+    """Check that the recipe sets what gridpact's own controller would, up to the 10 kW it has."""
+    for surplus_wh in (-100, 6000, -4000, 500, 20_000):
+        home.set_surplus(surplus_wh / 1000)
+        wanted_wh = compute_setpoints_wh(*np.array([mode, battery_wh, net_wh, surplus_wh]))
+        home.wait_for(BATTERY, min(10, wanted_wh / 1000))
+
+
+@pytest.mark.parametrize("link", ["mqtt", "http"])
+def test_a_battery_follows_its_plan_in_an_auction(tmp_path, broker, port, link):  # noqa: F811
+    street = found_sunny_street(tmp_path)
+    folder, now_s = street.folder, int(street.now.timestamp())
+    planned = find_mode_plan(folder, Office.open(folder).view, "m1", now_s).slots[now_s]
+    secrets = create_secrets(folder, "m1", port, may_report="on")
+    recipes = [link, "plan", "charge"]
+    with ExitStack() as programs:
+        if link == "mqtt":
+            programs.enter_context(run_meter(set_up_meter(folder, "m1", port, broker)))
+        programs.enter_context(serve(folder, port))
+        with run_home_assistant(tmp_path / "ha", recipes, broker=broker, secrets=secrets) as home:
+            home.wait_for(MODE, "discharge")
+            check_controller(home, *planned[:3])
+            simulate_charging(home, folder, 12.3, 0)
+            programs.close()
+            home.call("homeassistant.update_entity", entity_id=MODE)
+            home.wait_for(MODE, "unavailable")
+            check_controller(home, Mode.FOLLOW, 0, 0)
+
+
+def test_a_battery_holds_and_charges_like_the_controller(tmp_path):
+    with run_home_assistant(tmp_path / "ha", ["plan"]) as home:
+        check_controller(home, Mode.FOLLOW, 0, 0)
+        for mode, battery_wh in ((Mode.HOLD, -200), (Mode.CHARGE, 800)):
+            attributes = {"planned_battery_kw": battery_wh / 1000, "planned_export_kw": -1}
+            state = {"state": mode.name.lower(), "attributes": attributes}
+            home.http.post(f"/api/states/{MODE}", json=state).raise_for_status()
+            check_controller(home, mode, battery_wh, -1000)
 
 
 def test_emhass_stores_the_surplus_that_exceeds_the_export_limit(tmp_path, broker, port):  # noqa: F811

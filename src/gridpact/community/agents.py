@@ -13,6 +13,7 @@ from nacl.exceptions import CryptoError
 
 from gridpact.community.database.pseudonyms import read_pseudonyms
 from gridpact.community.member_types import Person
+from gridpact.community.membership.battery_plans import forecast_planned_wh
 from gridpact.community.membership.battery_reports import read_battery_report
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import MARKET, OFFICE, Office, send_with_shared_keys
@@ -110,8 +111,12 @@ class _OfficeAgents:
             author = open_author(person, self._key)
         except CryptoError:
             return Assignment(name, Author(person.id, self._key.sign), market, _demand_restart)
-        read_battery = partial(read_battery_report, self._folder, person.id)
-        agent = MemberAgent(author, owns_orders=True, read_battery=read_battery)
+        agent = MemberAgent(
+            author,
+            owns_orders=True,
+            read_battery=partial(read_battery_report, self._folder, person.id),
+            read_planned_wh=partial(forecast_planned_wh, self._folder),
+        )
         return Assignment(name, author, market, agent)
 
 

@@ -122,3 +122,5 @@ class MemberState(msgspec.Struct, frozen=True):
     """Canonical MessagePack of the public and the member's own entries, without past slots."""
     battery: BatteryReport | None = None
     """The state of charge that the member's home has reported within the last hour."""
+    planned_net_wh: dict[int, int] = {}
+    """Expected export minus import by the start of the slot, if the member's battery has a plan."""

@@ -9,11 +9,13 @@ from typing import Annotated, Literal, TypeVar
 import msgspec
 from msgspec import Meta
 
+from gridpact.operations.agents.battery import REPORT_AGE_MAX_S
 from gridpact.operations.agents.dispatch import Action
 
 OUTLOOK_PATH = "/api/device/outlook"
 BATTERY_PATH = "/api/device/battery"
 Time = Annotated[datetime, Meta(tz=True)]
+ModeName = Literal["follow", "hold", "charge", "discharge"]
 
 
 class Interval(msgspec.Struct, frozen=True):
@@ -34,6 +36,19 @@ class ScheduleEntry(Interval, frozen=True):
     energy_kwh: float
     power_kw: float
     """Mean power."""
+
+
+class PlanEntry(Interval, frozen=True):
+    """One slot of a battery that plans for the market."""
+
+    mode: ModeName
+    """The way in which the battery reacts to the home's measured surplus."""
+    battery_kw: float
+    """Planned power of the battery, positive to charge; 0 in the mode `follow`."""
+    export_kw: float
+    """Planned power at the meter, negative for import; 0 in the mode `follow`."""
+    percent: float
+    """Expected state of charge at the end."""
 
 
 class GridLimit(Interval, frozen=True):
@@ -78,6 +93,10 @@ class Setpoints(msgspec.Struct, frozen=True):
     """As in `prices`, like the next two; null if no price is known."""
     local_price: float | None
     export_price: float | None
+    battery_mode: ModeName
+    """As in `battery_plan`, like the next two; `follow` without a current plan."""
+    planned_battery_kw: float
+    planned_export_kw: float
 
 
 class Outlook(msgspec.Struct, frozen=True):
@@ -94,12 +113,18 @@ class Outlook(msgspec.Struct, frozen=True):
     """The next 24 hours, starting with the current one; empty if no tariff is known."""
     state_of_charge: StateOfCharge | None
     """The report from which the agent's next bid starts; null without one in the last hour."""
+    battery_plan: list[PlanEntry] | None = None
+    """The next 24 hours; empty without a current plan, and null unless the battery plans."""
 
     def find_setpoints(self, at_s: float) -> Setpoints:
         """Return the values that hold at a time, given in Unix seconds."""
         entries = _select(self.schedule, at_s)
         limits_kw = {limit.direction: limit.power_kw for limit in _select(self.limits, at_s)}
         prices = next(iter(_select(self.prices, at_s)), None)
+        # A plan must not go on selling from a state of charge that nobody has checked for long.
+        charge = self.state_of_charge
+        is_current = charge is not None and at_s - charge.time.timestamp() <= REPORT_AGE_MAX_S
+        planned = next(iter(_select(self.battery_plan, at_s)), None) if is_current else None
 
         def sum_kw(action: Action) -> float:
             return sum((entry.power_kw for entry in entries if entry.action == action), 0.0)
@@ -113,6 +138,9 @@ class Outlook(msgspec.Struct, frozen=True):
             import_price=prices.import_price if prices else None,
             local_price=prices.local_price if prices else None,
             export_price=prices.export_price if prices else None,
+            battery_mode=planned.mode if planned else "follow",
+            planned_battery_kw=planned.battery_kw if planned else 0.0,
+            planned_export_kw=planned.export_kw if planned else 0.0,
         )
 
 

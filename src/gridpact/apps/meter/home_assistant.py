@@ -76,6 +76,8 @@ def build_discovery(
         entities |= _PRICES | {"time": ("sensor", "Outlook", _describe_outlook(state_topic))}
         entities |= {} if outlook.schedule is None else _SCHEDULE
         entities |= {} if outlook.limits is None else _LIMITS
+        if outlook.battery_plan is not None:
+            entities["battery_mode"] = "sensor", "Battery mode", _describe_mode(state_topic)
     device = {
         "identifiers": [f"gridpact_{node_id}"],
         "name": f"gridpact {name}",
@@ -103,13 +105,28 @@ def build_discovery(
 
 def _describe_outlook(state_topic: str) -> dict[str, Any]:
     """Return the options of the sensor whose attributes are the outlook's lists."""
-    lists = ", ".join(f"'{key}': value_json.{key}" for key in ("schedule", "limits", "prices"))
     return {
         "device_class": "timestamp",
         "expire_after": 300,
         "state_topic": f"{state_topic}/outlook",
-        "json_attributes_topic": f"{state_topic}/outlook",
-        "json_attributes_template": "{{ {" + lists + "} | tojson }}",
+        **_describe_attributes(f"{state_topic}/outlook", "schedule", "limits", "prices"),
+    }
+
+
+def _describe_mode(state_topic: str) -> dict[str, Any]:
+    """Return the options of the sensor for the battery's mode, which expires like a setpoint."""
+    return {
+        "icon": "mdi:home-battery",
+        "expire_after": _SETPOINT["expire_after"],
+        **_describe_attributes(state_topic, "planned_battery_kw", "planned_export_kw"),
+    }
+
+
+def _describe_attributes(topic: str, *keys: str) -> dict[str, str]:
+    pairs = ", ".join(f"'{key}': value_json.{key}" for key in keys)
+    return {
+        "json_attributes_topic": topic,
+        "json_attributes_template": "{{ {" + pairs + "} | tojson }}",
     }
 
 

@@ -66,11 +66,13 @@ class Trader:
         """Stored slots that the agent has not seen; its thread cannot use the database."""
         self._read_until_s = int(signer.market.now_s) - HISTORY_DAYS * SECONDS_PER_DAY
         self._battery: BatteryReport | None = None
+        self._planned_wh: dict[int, int] = {}
         self._agent = MemberAgent(
             Author(signer.party, lambda digest: signer.key.sign(digest)),  # noqa: PLW0108 - it rotates
             overrides=limits.as_instructions(),
             local_readings=self._take_unread,
             read_battery=lambda: self._battery,
+            read_planned_wh=lambda _: self._planned_wh,
         )
         self._is_confirmed = False
         """Whether the ledger accepted the nonces of the last batch, so that none is pending."""
@@ -91,7 +93,7 @@ class Trader:
         signer = self._signer
         state = await signer.fetch(server, STATE_PATH, MemberState)
         view = _Snapshot(genesis_from_bytes(state.genesis), state.entries)
-        self._battery = state.battery
+        self._battery, self._planned_wh = state.battery, state.planned_net_wh
         market, party = view.genesis.markets[0], view.party(signer.party)
         slots = [slot.energy for slot in self._store.since(self._read_until_s)]
         self._unread |= {slot.start_s: slot for slot in slots}

@@ -8,25 +8,35 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from gridpact.community.membership.battery_reports import save_battery_report
+from gridpact.community.membership.battery_plans import has_planned_battery
+from gridpact.community.membership.battery_reports import (
+    extend_battery_history,
+    save_battery_report,
+)
 from gridpact.community.views.batteries import has_scheduled_battery
 from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.rules.terms import get_terms
 from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.view import LedgerView
 
 
 def report_battery(folder: Path, view: LedgerView, member: str, percent: float, now_s: int) -> None:
-    """Store a member's state of charge, from which its next bid starts.
+    """Store a member's state of charge, from which its next bid or plan starts.
 
     Raises:
-        InputError: the value is no percentage, or the market schedules no battery of the member.
+        InputError: the value is no percentage, or the member's instructions name no battery.
     """
     if not 0 <= percent <= 100:
         raise InputError([Problem("percent", f"is {percent:g}; give a number from 0 to 100")])
     if not has_scheduled_battery(view, member):
         text = (
-            "no agent uses a state of charge. In the market microgrid, first add the battery to "
-            "your standing instructions"
+            "no agent uses a state of charge. In an auction, requests or microgrid, first add the "
+            "battery to your standing instructions"
         )
         raise InputError([Problem("battery", text)])
-    save_battery_report(folder, member, BatteryReport(now_s, round(percent * 10)))
+    report, market = BatteryReport(now_s, round(percent * 10)), view.genesis.markets[0]
+    # The history comes first, because a new latest report makes other threads plan from it.
+    if has_planned_battery(view, member) and (terms := get_terms(view, market.market, now_s)):
+        slot_start_s = now_s - (now_s - terms.start_s) % market.slot_length_s
+        extend_battery_history(folder, member, report, slot_start_s)
+    save_battery_report(folder, member, report)

@@ -1,4 +1,4 @@
-"""The latest state of charge of each member's battery.
+"""The state of charge of members' batteries: the latest, and a history for those that plan.
 
 The web server writes it, and the agents read it, which may run in another process. It is not on the
 ledger, where a value every minute would outgrow the bids that already contain the result.
@@ -9,7 +9,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from gridpact.community.membership.side_tables import SideTable
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.operations.agents.battery import REPORT_AGE_MAX_S, BatteryReport
+from gridpact.operations.agents.forecast import HISTORY_DAYS
 
 _TABLE = SideTable(
     "batteries.sqlite",
@@ -18,6 +20,17 @@ _TABLE = SideTable(
     CREATE TABLE IF NOT EXISTS reports (
         member_id TEXT PRIMARY KEY, at_s INTEGER NOT NULL, charge_permille INTEGER NOT NULL
     ) STRICT;
+    """,
+)
+_HISTORY = SideTable(
+    _TABLE.file,
+    "history",
+    """
+    CREATE TABLE IF NOT EXISTS history (
+        member_id TEXT, at_s INTEGER, charge_permille INTEGER NOT NULL,
+        PRIMARY KEY (member_id, at_s)
+    ) STRICT, WITHOUT ROWID;
+    CREATE INDEX IF NOT EXISTS history_by_time ON history (at_s);
     """,
 )
 
@@ -29,6 +42,32 @@ def read_battery_report(folder: Path, member_id: str) -> BatteryReport | None:
     return BatteryReport(*rows[0]) if rows else None
 
 
+def find_current_report(folder: Path, member_id: str, now_s: int) -> BatteryReport | None:
+    """Return a member's latest report, or None if it is too old to be used."""
+    report = read_battery_report(folder, member_id)
+    return report if report is not None and report.is_current(now_s) else None
+
+
+def list_battery_reports(folder: Path, member_id: str) -> list[BatteryReport]:
+    """Return a member's first report of each recent slot, in chronological order."""
+    query = "SELECT at_s, charge_permille FROM history WHERE member_id = ? ORDER BY at_s"
+    return [BatteryReport(*row) for row in _HISTORY.select(folder, query, member_id)]
+
+
+def extend_battery_history(
+    folder: Path, member_id: str, report: BatteryReport, slot_start_s: int
+) -> None:
+    """Keep a report if it is the first of its slot, and delete those that no forecast uses."""
+    query = "SELECT 1 FROM history WHERE member_id = ? AND at_s >= ?"
+    if _HISTORY.select(folder, query, member_id, slot_start_s):
+        return
+    row = member_id, report.at_s, report.charge_permille
+    oldest_s = report.at_s - HISTORY_DAYS * SECONDS_PER_DAY
+    with _HISTORY.write(folder) as db:
+        db.execute("DELETE FROM history WHERE at_s < ?", (oldest_s,))
+        db.execute("REPLACE INTO history VALUES (?, ?, ?)", row)
+
+
 def save_battery_report(folder: Path, member_id: str, report: BatteryReport) -> None:
     """Replace a member's report, and delete all reports that are too old to be used."""
     row = member_id, report.at_s, report.charge_permille
@@ -38,5 +77,6 @@ def save_battery_report(folder: Path, member_id: str, report: BatteryReport) -> 
 
 
 def erase_battery_report(folder: Path, member_id: str) -> None:
-    """Delete a member's report."""
+    """Delete a member's reports."""
     _TABLE.erase(folder, "member_id = ?", member_id)
+    _HISTORY.erase(folder, "member_id = ?", member_id)

@@ -15,7 +15,7 @@ from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
 from gridpact.community.membership.applications import find_approved
-from gridpact.community.membership.battery_reports import read_battery_report
+from gridpact.community.membership.battery_reports import list_battery_reports, read_battery_report
 from gridpact.community.membership.change_requests import list_own_requests
 from gridpact.community.membership.circulars import export_deliveries
 from gridpact.community.membership.predecessors import export_from_predecessors
@@ -72,6 +72,7 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         "change_requests": list_own_requests(folder, person.id),
         "preferences": preferences and msgspec.structs.asdict(preferences),
         "battery_report": read_battery_report(folder, person.id),
+        "battery_history": list_battery_reports(folder, person.id),
         "device_readings": list_stored_readings(folder, person.id),
         "period_totals": list_own_totals(folder, person.id),
         "retained_sales": list_own_sales(folder, person.id),

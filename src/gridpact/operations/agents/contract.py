@@ -21,10 +21,16 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Privacy, owner_of
 from gridpact.ledger.rules.device_limits import read_power_range
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.dispatch import Dispatch
 from gridpact.operations.agents.history import SlotEnergy
-from gridpact.operations.agents.instructions import InstructionsType
+from gridpact.operations.agents.instructions import (
+    Instructions,
+    InstructionsType,
+    decode_instructions,
+    parse_instructions,
+)
 from gridpact.operations.duty import Context, Step
 from gridpact.operations.view import LedgerView
 
@@ -79,12 +85,15 @@ class AgentContext(Generic[InstructionsType]):
     """Whether all orders of the member are the agent's, because the member cannot sign any."""
     read_battery: Callable[[], BatteryReport | None] = lambda: None
     """Returns the latest state of charge that the member's home has reported."""
+    read_planned_wh: Callable[[], Mapping[int, int]] = dict
+    """Returns export minus import by slot, as far as the plan of the member's battery reaches."""
 
     def forecast_net_wh(self, starts: Iterable[int]) -> dict[int, int]:
         """Forecast export minus import by slot, within the power of the registered devices."""
-        forecast = {}
-        for slot in self.forecast(starts):
-            net_wh = slot.export_wh - slot.import_wh
+        forecast, slots = {}, self.forecast(starts)
+        planned_wh = self.read_planned_wh() if slots else {}
+        for slot in slots:
+            net_wh = planned_wh.get(slot.start_s, slot.export_wh - slot.import_wh)
             side = Side.OFFER if net_wh > 0 else Side.BID
             power = read_power_range(self.view, self.member, side)
             energy_wh = power.cap_wh(abs(net_wh), self.market.slot_length_s)
@@ -126,6 +135,18 @@ def load_agent(mechanism: str) -> MarketAgent[Any]:
         raise InputError([Problem("market", text)])
     agent: MarketAgent[Any] = load(MARKETS[mechanism].agent)
     return agent
+
+
+def find_instructions(view: LedgerView, member: str) -> Instructions | None:
+    """Return a member's standing instructions; None if it has stored no valid ones."""
+    stored = view.get(instructions_key(member), StoredInstructions)
+    if stored is None:
+        return None
+    try:
+        schema: type[Instructions] = load_agent(view.genesis.markets[0].mechanism).instructions
+        return parse_instructions(schema, decode_instructions(stored))
+    except InputError:
+        return None
 
 
 def list_schedule(view: LedgerView, member: str, now_s: int) -> list[Dispatch]:

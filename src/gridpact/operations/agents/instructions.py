@@ -17,6 +17,7 @@ from msgspec import Meta
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.rules.standing_instructions import DOCUMENT_BYTES_MAX, StoredInstructions
+from gridpact.operations.agents.battery import HomeBattery
 
 Cents = Annotated[float, Meta(ge=0, le=200)]
 """A price in hundredths of the currency per kWh."""
@@ -62,6 +63,13 @@ class PriceLimits(Instructions, frozen=True, kw_only=True):
     buy_below: Cents | None = None
     """Highest buying price in cents per kWh, before the network fee; by default, the price at
     which the grid is equally expensive."""
+
+
+class HomeInstructions(PriceLimits, frozen=True, kw_only=True):
+    """The instructions for a market that leaves the operation of a battery to its owner."""
+
+    battery: HomeBattery | None = None
+    """A battery that plans for the market. It must report its state of charge."""
 
 
 InstructionsType = TypeVar("InstructionsType", bound=Instructions)

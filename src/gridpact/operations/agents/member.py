@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from datetime import tzinfo
 from functools import partial
 from typing import Any, cast
@@ -103,6 +103,7 @@ class MemberAgent:
         local_readings: Callable[[], Iterable[SlotEnergy]] = tuple,
         owns_orders: bool = False,
         read_battery: Callable[[], BatteryReport | None] = lambda: None,
+        read_planned_wh: Callable[[Context], Mapping[int, int]] = lambda _: {},
     ) -> None:
         """Prepare the agent.
 
@@ -111,8 +112,9 @@ class MemberAgent:
             local_readings: returns readings that are not on the ledger, such as today's.
             owns_orders: see `AgentContext.owns_orders`.
             read_battery: see `AgentContext.read_battery`.
+            read_planned_wh: see `AgentContext.read_planned_wh`.
         """
-        self._read_battery = read_battery
+        self._read_battery, self._read_planned_wh = read_battery, read_planned_wh
         self._author, self._owns_orders = author, owns_orders
         self._overrides, self._local_readings = overrides or {}, local_readings
         self._ledger_history = LedgerHistory()
@@ -194,6 +196,7 @@ class MemberAgent:
                 ),
                 owns_orders=self._owns_orders,
                 read_battery=self._read_battery,
+                read_planned_wh=partial(self._read_planned_wh, context),
             )
         )
 

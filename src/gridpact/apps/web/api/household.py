@@ -52,7 +52,7 @@ class Rate(msgspec.Struct):
     """The community's export minus its import; null if too few members take part."""
 
 
-class Household(Outlook, frozen=True):
+class Household(Outlook, frozen=True, kw_only=True):
     """A member's energy, forecast, schedule and limits."""
 
     now: Setpoints

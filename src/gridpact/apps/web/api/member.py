@@ -23,7 +23,8 @@ from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.apps.web.site import Part, Site
-from gridpact.community.views.batteries import find_current_report
+from gridpact.community.membership.battery_plans import forecast_planned_wh
+from gridpact.community.membership.battery_reports import find_current_report
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
@@ -37,6 +38,7 @@ from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.operations.agents.contract import MemberView, is_visible, list_schedule
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.instructions import decode_instructions
+from gridpact.operations.duty import Context
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import LedgerView, StoreView
 
@@ -183,4 +185,5 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
             )
             if not is_past and is_visible(key, member):
                 entries[key] = view.store.encoded_value(key) or b""
-    return MemberState(genesis_to_bytes(view.genesis), now_s, entries, battery)
+    planned_wh = forecast_planned_wh(folder, Context(view, view.genesis.markets[0], member, now_s))
+    return MemberState(genesis_to_bytes(view.genesis), now_s, entries, battery, planned_wh)

@@ -5,36 +5,43 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from gridpact.apps.client.outlook import (
     GridLimit,
     HourPrices,
+    ModeName,
     Outlook,
+    PlanEntry,
     ScheduleEntry,
     StateOfCharge,
 )
 from gridpact.apps.web.data.forecast import forecast_prices
-from gridpact.community.views.batteries import find_current_report
+from gridpact.community.membership.battery_plans import find_mode_plan, has_planned_battery
+from gridpact.community.membership.battery_reports import find_current_report
 from gridpact.core.model import Side
-from gridpact.core.units import SECONDS_PER_HOUR, W_PER_KW, WH_PER_KWH
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, W_PER_KW, WH_PER_KWH
 from gridpact.ledger.rules.grid_limits import has_grid_limits, list_limits
 from gridpact.operations.agents.contract import has_schedule, list_schedule
 
 if TYPE_CHECKING:
     from gridpact.apps.web.folder import MarketFolder
+    from gridpact.operations.agents.battery_planner import ModePlan
     from gridpact.operations.view import LedgerView
 
 
 def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: str) -> Outlook:
     """Return a member's outlook at a market time, which is given in the members' time zone."""
     now_s, localize = int(now.timestamp()), partial(datetime.fromtimestamp, tz=now.tzinfo)
-    schedule = limits = None
+    schedule = limits = modes = None
     if folder.node is not None:
         with folder.read_ledger() as view:
             market = view.genesis.markets[0]
             if has_schedule(market.mechanism):
                 schedule = list(_list_entries(view, member, now))
+            if has_planned_battery(view, member):
+                plan = find_mode_plan(folder.path, view, member, now_s)
+                modes = list(_list_modes(plan, now)) if plan else []
             if has_grid_limits(view, market.market):
                 limits = [
                     GridLimit(
@@ -59,7 +66,7 @@ def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: st
     ]
     report = find_current_report(folder.path, member, now_s)
     charge = StateOfCharge(localize(report.at_s), report.charge_permille / 10) if report else None
-    return Outlook(now, currency, schedule, limits, prices, charge)
+    return Outlook(now, currency, schedule, limits, prices, charge, modes)
 
 
 def _list_entries(view: LedgerView, member: str, now: datetime) -> Iterator[ScheduleEntry]:
@@ -70,6 +77,19 @@ def _list_entries(view: LedgerView, member: str, now: datetime) -> Iterator[Sche
             entry.action,
             entry.energy_wh / WH_PER_KWH,
             entry.energy_wh * SECONDS_PER_HOUR // (entry.end_s - entry.start_s) / W_PER_KW,
+        )
+
+
+def _list_modes(plan: ModePlan, now: datetime) -> Iterator[PlanEntry]:
+    length_s = plan.slot_length_s
+    for start_s, slot in list(plan.slots.items())[: SECONDS_PER_DAY // length_s]:
+        yield PlanEntry(
+            datetime.fromtimestamp(start_s, now.tzinfo),
+            datetime.fromtimestamp(start_s + length_s, now.tzinfo),
+            cast("ModeName", slot.mode.name.lower()),
+            slot.battery_wh * SECONDS_PER_HOUR // length_s / W_PER_KW,
+            slot.net_wh * SECONDS_PER_HOUR // length_s / W_PER_KW,
+            round(100 * slot.expected_stored_wh / plan.capacity_wh, 1),
         )
 
 

@@ -74,10 +74,14 @@ LABELS = {
     "generator": Label(Message("Generator"), hint=Message("It supplies only your own load.")),
     "cost": Label(Message("Cost at low power"), PRICE),
     "full_load_cost": Label(Message("Cost at full power"), PRICE),
-    "battery": Label(Message("Battery"), hint=Message("It follows the market's schedule.")),
+    "battery": Label(
+        Message("Battery"),
+        hint=Message("It gets a plan for the market, which your home automation must follow."),
+    ),
     "capacity_kwh": Label(Message("Capacity"), "kWh"),
     "efficiency_percent": Label(Message("Efficiency in each direction"), "%"),
     "reserve_percent": Label(Message("Reserve"), "%"),
+    "allow_grid_charging": Label(Message("Also charge from neighbours and the grid")),
     "midnight_percent": Label(Message("Charge at midnight"), "%"),
     "green": Label(
         Message("Demand for green energy"), hint=Message("List the steps by falling premium.")

@@ -9,6 +9,7 @@ from gridpact.apps.web.data.outlook import build_outlook
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person, list_sides
 from gridpact.apps.web.member.best_time import PriceCurve, find_best_time
 from gridpact.apps.web.member.grid_limits import list_coming_limits
+from gridpact.apps.web.member.mode_plan import summarize_modes
 from gridpact.apps.web.member.schedule_charts import (
     COLOURS,
     LABELS,
@@ -18,9 +19,12 @@ from gridpact.apps.web.member.schedule_charts import (
 from gridpact.apps.web.member.time_axis import TimeAxis
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.views.batteries import find_current_report, has_scheduled_battery
+from gridpact.community.membership.battery_plans import find_mode_plan
+from gridpact.community.membership.battery_reports import find_current_report
+from gridpact.community.views.batteries import has_scheduled_battery
 from gridpact.core.model import Side
 from gridpact.markets.microgrid.agents.battery_plan import read_battery_plan
+from gridpact.operations.agents.battery_planner import DAYS_MIN
 from gridpact.operations.agents.contract import has_schedule, list_schedule
 
 
@@ -36,13 +40,17 @@ def show_schedule(request: WebRequest) -> Response[str]:
     context = get_context(request)
     folder, member, person = context.folder, context.member, find_person(context)
     axis = TimeAxis(context.now, context.translator)
-    has_battery, plan, devices = False, None, None
+    has_battery, plan, devices, modes = False, None, None, None
+    report = find_current_report(folder.path, member, axis.now_s)
     if offers_schedule(context):
-        report = find_current_report(folder.path, member, axis.now_s)
         with folder.read_ledger() as view:
             has_battery = has_scheduled_battery(view, member)
             plan = read_battery_plan(view, member, axis.now_s, report) if has_battery else None
             devices = summarize_devices(list_schedule(view, member, axis.now_s), axis)
+    elif report is not None:
+        with folder.read_ledger() as view:
+            mode_plan = find_mode_plan(folder.path, view, member, axis.now_s)
+        modes = summarize_modes(mode_plan, report, axis) if mode_plan else None
     hours = forecast_prices(folder, context.now, member)
     best_time = find_best_time(context)
     has_plant = best_time is not None and best_time.curve.has_plant
@@ -64,6 +72,8 @@ def show_schedule(request: WebRequest) -> Response[str]:
         plan=plan,
         battery=summarize_battery(plan, axis) if plan else None,
         devices=devices,
+        modes=modes,
+        days_min=DAYS_MIN,
         labels=LABELS,
         colours=COLOURS,
     )

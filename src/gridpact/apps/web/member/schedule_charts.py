@@ -24,6 +24,7 @@ LABELS: dict[Action, Message] = {
 COLOURS: dict[Action, str] = {
     "charge": "community",
     "discharge": "out",
+    "sell": "out",
     "run load": "community",
     "run generator": "out",
 }
@@ -72,7 +73,7 @@ def summarize_battery(plan: BatteryPlan, axis: TimeAxis) -> PlanSummary:
         headline = Message("Idle until {time}", time=axis.format_time(runs[0].start_s))
     else:
         headline = Message("Charge now") if runs[0].action == "charge" else Message("Discharge now")
-    return PlanSummary(headline, runs, _draw_battery(plan, runs, axis))
+    return PlanSummary(headline, runs, draw_battery(plan, runs, axis))
 
 
 def summarize_devices(schedule: Iterable[Dispatch], axis: TimeAxis) -> PlanSummary | None:
@@ -91,7 +92,8 @@ def summarize_devices(schedule: Iterable[Dispatch], axis: TimeAxis) -> PlanSumma
     return PlanSummary(headline, runs, plot)
 
 
-def _draw_battery(plan: BatteryPlan, runs: Sequence[Dispatch], axis: TimeAxis) -> Plot:
+def draw_battery(plan: BatteryPlan, runs: Sequence[Dispatch], axis: TimeAxis) -> Plot:
+    """Draw the state of charge, with a band below it for each run."""
     translator = axis.translator
     # The day on which summer time ends is an hour longer than the axis.
     levels = [level for level in plan.levels if level.time_s <= axis.bounds[1]]

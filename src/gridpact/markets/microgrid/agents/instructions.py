@@ -8,9 +8,8 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from gridpact.core.model.assets import Battery
 from gridpact.core.model.microgrids import STEPS_MAX
-from gridpact.core.units import W_PER_KW, WH_PER_KWH
+from gridpact.core.units import W_PER_KW
 from gridpact.markets.microgrid.settings import (
     NO_STORAGE,
     NO_TURBINE,
@@ -19,10 +18,10 @@ from gridpact.markets.microgrid.settings import (
     convert_battery,
     turbine_of,
 )
+from gridpact.operations.agents.battery import BatterySize
 from gridpact.operations.agents.instructions import Cents, Instructions, convert_cents
 
 _Size = Annotated[float, Meta(ge=0.1, le=10**5)]
-_Percent = Annotated[int, Meta(ge=0, le=100)]
 _DailyPower = list[Annotated[float, Meta(ge=0, le=10**5)]]
 _PROFILE_LENGTHS = (1, 24, 48, 96)
 _PERMILLE_PER_PERCENT = 10
@@ -51,17 +50,9 @@ class Generator(_Table, frozen=True, kw_only=True):
             )
 
 
-class BatteryLimits(_Table, frozen=True, kw_only=True):
+class BatteryLimits(BatterySize, frozen=True, kw_only=True):
     """A battery that the market schedules. It stores only the community's own generation."""
 
-    capacity_kwh: _Size
-    """Capacity in kWh."""
-    power_kw: _Size
-    """Maximum power of charging and of discharging, in kW."""
-    efficiency_percent: Annotated[int, Meta(ge=50, le=100)] = 95
-    """Efficiency of each direction."""
-    reserve_percent: _Percent = 0
-    """State of charge below which the battery is never discharged."""
     midnight_percent: Annotated[int, Meta(ge=0, le=95)] = 20
     """State of charge to end each day with. Without a report, the first bid assumes it too."""
 
@@ -123,7 +114,8 @@ class MicrogridInstructions(Instructions, frozen=True, kw_only=True):
             power_w = round(generator.power_kw * W_PER_KW)
             turbine = turbine_of(power_w, cost, quadratic, slot_length_s)
         if self.battery is not None:
-            storage = convert_battery(_build_battery(self.battery), slot_length_s)
+            battery = self.battery.build_battery(self.battery.midnight_percent)
+            storage = convert_battery(battery, slot_length_s)
         steps = [
             SiteStep(
                 shortage_micro_per_kwh=convert_cents(step.premium),
@@ -138,23 +130,3 @@ class MicrogridInstructions(Instructions, frozen=True, kw_only=True):
             green_permille=sum(step.green_permille for step in steps),
             lower_steps=tuple(steps[1:]),
         )
-
-
-def _build_battery(limits: BatteryLimits) -> Battery:
-    capacity_wh, power_w = (
-        round(limits.capacity_kwh * WH_PER_KWH),
-        round(limits.power_kw * W_PER_KW),
-    )
-    efficiency_permille = limits.efficiency_percent * _PERMILLE_PER_PERCENT
-    midnight_wh = capacity_wh * limits.midnight_percent // 100
-    return Battery(
-        capacity_wh=capacity_wh,
-        charge_w=power_w,
-        discharge_w=power_w,
-        charge_permille=efficiency_permille,
-        discharge_permille=efficiency_permille,
-        stored_initial_wh=midnight_wh,
-        stored_min_wh=capacity_wh * limits.reserve_percent // 100,
-        stored_max_wh=capacity_wh,
-        stored_final_wh=midnight_wh,
-    )

@@ -10,13 +10,13 @@ from gridpact.ledger.orderbook.rules import book_rules
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
-from gridpact.operations.agents.instructions import PriceLimits
+from gridpact.operations.agents.instructions import HomeInstructions
 from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Request
 
 
-def plan_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
+def plan_orders(context: AgentContext[HomeInstructions]) -> Iterator[Request]:
     """Order the forecast net energy of each open slot that has no order at the current limit."""
     market = context.market.market
     limits = StandingLimits.from_instructions(context.instructions)
@@ -46,14 +46,14 @@ def plan_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
             yield Request(Kind.ORDER, PlaceOrder(market, start_s), order, "place an order")
 
 
-def cancel_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
+def cancel_orders(context: AgentContext[HomeInstructions]) -> Iterator[Request]:
     """Cancel the agent's open orders, such as those that were in flight when it was paused."""
     if context.owns_orders:
         for start_s, orders in _list_open_orders(context):
             yield from (_cancel(context.market.market, start_s, order) for order in orders)
 
 
-def _list_open_orders(context: AgentContext[PriceLimits]) -> Iterator[tuple[int, list[Order]]]:
+def _list_open_orders(context: AgentContext[HomeInstructions]) -> Iterator[tuple[int, list[Order]]]:
     """Yield the start of each open slot with the member's orders in it."""
     for start_s, slot in context.slots.items():
         if slot.phase is Phase.OPEN:
@@ -66,4 +66,4 @@ def _cancel(market: str, start_s: int, order: Order) -> Request:
     return Request(Kind.CANCEL, CancelOrder(market, start_s, order.nonce), what="cancel an order")
 
 
-AGENT = MarketAgent(PriceLimits, plan_orders, pause=cancel_orders)
+AGENT = MarketAgent(HomeInstructions, plan_orders, pause=cancel_orders)

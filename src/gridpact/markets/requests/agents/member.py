@@ -24,13 +24,13 @@ from gridpact.markets.requests.terms import (
     call_key,
 )
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
-from gridpact.operations.agents.instructions import PriceLimits
+from gridpact.operations.agents.instructions import HomeInstructions
 from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.duty import Context, Request
 
 
-class RequestInstructions(PriceLimits, frozen=True, kw_only=True):
+class RequestInstructions(HomeInstructions, frozen=True, kw_only=True):
     """A member's standing instructions for the market `requests`."""
 
     markup_percent: Annotated[float, Meta(ge=-100, le=100)] = 0

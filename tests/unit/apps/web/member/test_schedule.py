@@ -20,7 +20,12 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from gridpact.apps.client.messages import compute_request_digest
 from gridpact.apps.web.templating import build_environment
 from gridpact.apps.web.words import Words
-from gridpact.community.membership.battery_reports import read_battery_report, save_battery_report
+from gridpact.community.membership.battery_reports import (
+    extend_battery_history,
+    list_battery_reports,
+    read_battery_report,
+    save_battery_report,
+)
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.views.member_export import export_member
@@ -75,6 +80,9 @@ def test_the_api_and_the_page_give_the_schedule_and_the_prices(own):
         "import_price": 0.32,
         "local_price": 0.225,
         "export_price": 0.08,
+        "battery_mode": "follow",
+        "planned_battery_kw": 0,
+        "planned_export_kw": 0,
     }
     assert [(entry["start"], entry["action"], entry["power_kw"]) for entry in home["schedule"]] == [
         ("2026-11-30T10:00:00+01:00", "buy", 4),
@@ -253,7 +261,11 @@ def test_a_report_is_exported_and_erased(tmp_path):
     table = "Name;Zählpunkt;Richtung\nAda Moser;;\n"
     office = found(tmp_path, table=table)
     save_battery_report(office.folder, "m1", BatteryReport(5, 400))
+    for at_s in (5, 65):
+        extend_battery_history(office.folder, "m1", BatteryReport(at_s, 400), slot_start_s=0)
     exported = export_member(office, read_people(office.folder)[0])
     assert exported["battery_report"] == {"at_s": 5, "charge_permille": 400}
+    assert exported["battery_history"] == [exported["battery_report"]]
     run("community", "forget", office.folder, "m1")
+    assert list_battery_reports(office.folder, "m1") == []
     assert read_battery_report(office.folder, "m1") is None

@@ -1,0 +1,141 @@
+"""The plan of a real member's battery, in a market that leaves the battery to its owner.
+
+It runs on the server, which has the reports and serves the plan to the home. An agent on a meter
+computer, which has no numpy, gets the result with its state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from itertools import islice
+from typing import NamedTuple
+
+import numpy as np
+
+from gridpact.core.model import FeePayer, Side, SlotState, SlotTariff
+from gridpact.core.text.times import zone_of
+from gridpact.core.units import PERMILLE, QUANTITY_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.ledger.rules.keys import slot_key, tariff_key
+from gridpact.ledger.rules.order_limits import cap_total_wh
+from gridpact.ledger.rules.terms import MarketTerms
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.operations.agents.battery import BatteryReport
+from gridpact.operations.agents.battery_history import PastSlot, list_past_days
+from gridpact.operations.agents.cautious_schedule import (
+    Cases,
+    ScheduledSlot,
+    Situation,
+    SlotTerms,
+    schedule_cautiously,
+)
+from gridpact.operations.agents.contract import MemberView
+from gridpact.operations.agents.instructions import HomeInstructions
+from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.operations.agents.slot_costs import SlotMarket
+from gridpact.operations.agents.storage import storage_of
+from gridpact.operations.duty import Context
+
+DAYS_MIN, DAYS_MAX = 5, 14
+"""Numbers of past days that a plan needs, and that it uses."""
+HORIZON_S = 36 * SECONDS_PER_HOUR
+"""By default a day opens for orders 12 hours ahead, so a plan then reaches its end."""
+
+
+class ModePlan(NamedTuple):
+    """A battery's modes from the current slot on."""
+
+    capacity_wh: int
+    slot_length_s: int
+    slots: dict[int, ScheduledSlot]
+    """The slots by ascending start."""
+
+
+def plan_battery(
+    context: Context,
+    terms: MarketTerms,
+    instructions: HomeInstructions,
+    reports: Sequence[BatteryReport],
+    vat_permille: int,
+) -> ModePlan | None:
+    """Plan from the last report; return None without a battery or enough past days.
+
+    Args:
+        reports: the first report of each slot, in chronological order.
+        vat_permille: the tax that the member pays on purchases, and does not earn on sales.
+    """
+    context = context._replace(view=MemberView(context.view, context.party))
+    given, zone = instructions.battery, zone_of(terms.time_zone)
+    if given is None:
+        return None
+    payer = getattr(context.market.rules, "fee_payer", FeePayer.BUYER)
+    days = list(islice(list_past_days(context, zone, payer, given, reports), DAYS_MAX))[::-1]
+    if len(days) < DAYS_MIN:
+        return None
+    length_s = context.market.slot_length_s
+    first_s = context.now_s - (context.now_s - terms.start_s) % length_s
+    starts = range(first_s, first_s + HORIZON_S, length_s)
+    tariffs = list(_list_tariffs(context, terms, starts))
+    past = _align_days(days, [datetime.fromtimestamp(at_s, zone) for at_s in starts], length_s)
+    surplus_wh, demand_wh, supply_wh, price_permille = np.array(list(past)).T
+    lowest, highest = np.array([price_limits(payer, tariff) for tariff in tariffs]).T
+    band = np.maximum(0, highest - lowest)
+    sale_margin = band * price_permille // PERMILLE
+    purchase_margin = (band - sale_margin) * (PERMILLE + vat_permille) // PERMILLE
+    prices = (lowest + sale_margin.sum(axis=0) // len(days)).tolist()
+    slots = [
+        SlotTerms(
+            _add_vat(tariff, vat_permille), *_limit_exchange_wh(context, instructions, at_s, price)
+        )
+        for at_s, tariff, price in zip(starts, tariffs, prices, strict=True)
+    ]
+    battery = given.build_battery()
+    storage = storage_of(battery, length_s)
+    stored_uwh = max(storage.min_uwh, storage.max_uwh * reports[-1].charge_permille // PERMILLE)
+    cases = Cases(surplus_wh, demand_wh, supply_wh, purchase_margin, sale_margin)
+    schedule = schedule_cautiously(Situation(storage, stored_uwh, slots, cases))
+    return ModePlan(battery.capacity_wh, length_s, dict(zip(starts, schedule, strict=True)))
+
+
+def _align_days(
+    days: Sequence[Sequence[PastSlot]], times: Sequence[datetime], length_s: int
+) -> Iterator[list[PastSlot]]:
+    """Yield each local time's slot in every case. At midnight, a case goes on with the next day."""
+    for time in times:
+        ahead = (time.date() - times[0].date()).days
+        index = (time.hour * 60 + time.minute) * 60 // length_s
+        yield [days[(case + ahead) % len(days)][index] for case in range(len(days))]
+
+
+def _list_tariffs(context: Context, terms: MarketTerms, starts: range) -> Iterator[SlotTariff]:
+    """Yield each slot's tariff; until it is published, that of the same time on an earlier day."""
+    view, market = context.view, context.market.market
+
+    def read(at_s: int) -> SlotTariff | None:
+        slot = view.get(slot_key(market, at_s), SlotState)
+        return slot.tariff if slot else view.get(tariff_key(market, at_s), SlotTariff)
+
+    for start_s in starts:
+        known = (read(start_s - age * SECONDS_PER_DAY) for age in range(3))
+        yield next(filter(None, known), None) or terms.build_tariff(terms.first_day)
+
+
+def _add_vat(tariff: SlotTariff, vat_permille: int) -> SlotMarket:
+    buy = tariff.retail_micro_per_kwh * (PERMILLE + vat_permille) // PERMILLE
+    return SlotMarket(buy, min(buy, tariff.feed_in_micro_per_kwh), None)
+
+
+def _limit_exchange_wh(
+    context: Context, instructions: HomeInstructions, start_s: int, price_micro_per_kwh: int
+) -> tuple[int, int]:
+    """Return the import and export that the battery may cause at the expected local price."""
+    view, market, member, *_ = context
+    limits, battery = StandingLimits.from_instructions(instructions), instructions.battery
+    buy_below, sell_above = limits.buy_below_micro_per_kwh, limits.sell_above_micro_per_kwh
+    may_charge = battery is not None and battery.allow_grid_charging
+    may_buy = may_charge and buy_below is not None and price_micro_per_kwh <= buy_below
+    may_sell = sell_above is not None and price_micro_per_kwh >= sell_above
+    return (
+        cap_total_wh(view, market, member, start_s, Side.BID, QUANTITY_MAX) if may_buy else 0,
+        cap_total_wh(view, market, member, start_s, Side.OFFER, QUANTITY_MAX) if may_sell else 0,
+    )

@@ -1,0 +1,72 @@
+"""A battery plans for an auction: on the page, in the API, in its orders and on the bill."""
+
+import copy
+import shutil
+
+import msgspec
+import pytest
+from tests.support.battery_street import SUNNY_DAY, found_sunny_street
+from tests.support.contract_days import instruct, list_accepted
+from tests.unit.apps.web.member.member_client import browse, switch_member
+from tests.unit.apps.web.member.test_schedule import create_token
+
+from gridpact.apps.client.outlook import Outlook
+from gridpact.apps.meter.home_assistant import build_discovery
+from gridpact.community.membership.battery_plans import find_mode_plan
+from gridpact.community.office import Office
+from gridpact.core.model import Side
+from gridpact.ledger.rules.transactions import Kind
+
+
+@pytest.fixture(scope="module")
+def dawn(tmp_path_factory):
+    return found_sunny_street(tmp_path_factory.mktemp("street"))
+
+
+@pytest.fixture
+def street(dawn, tmp_path):
+    own = copy.deepcopy(dawn)
+    own.folder = shutil.copytree(dawn.folder, tmp_path / "c")
+    return own
+
+
+def find_plan(street, later_s=0):
+    now_s = int(street.now.timestamp()) + later_s
+    return find_mode_plan(street.folder, Office.open(street.folder).view, "m1", now_s)
+
+
+def test_only_the_owner_gets_a_plan_which_expires_with_the_report(street):
+    with browse(street.folder) as client:
+        home = client.get("/api/household", headers=create_token(client)).json()
+        assert 'id="battery-modes"' in client.get("/me/schedule").text
+        switch_member(client, "m2")
+        other = client.get("/api/household", headers=create_token(client)).json()
+    assert (other["battery_plan"], other["now"]["battery_mode"]) == (None, "follow")
+    now, outlook = home["now"], msgspec.convert(home, Outlook)
+    # The meter showed nothing at this hour. Only the reports reveal the demand of 100 W.
+    assert (now["battery_mode"], now["planned_export_kw"]) == ("discharge", 1)
+    assert now["planned_battery_kw"] == pytest.approx(-1.1, abs=0.05)
+    assert any("/battery_mode/" in topic for topic in build_discovery("meter", "EUR", outlook))
+    last = outlook.battery_plan[23]
+    assert last.mode == "discharge"
+    assert outlook.find_setpoints(last.start.timestamp()).battery_mode == "follow"
+    assert find_plan(street, later_s=3601) is None
+
+
+def test_spare_energy_is_offered_and_lowers_both_bills(street):
+    next_dawn_s = street.now.timestamp() + 86_400
+    for hours in (SUNNY_DAY[7:12], SUNNY_DAY[12:] + SUNNY_DAY, SUNNY_DAY[:1]):
+        street.live(hours)
+    orders = {b.slot_start_s: order for b, order in list_accepted(street.folder, Kind.ORDER, "m1")}
+    assert orders[next_dawn_s].side == Side.OFFER
+    # Neighbours get 4.5 kWh more at night, and 2 kWh less while the battery refills.
+    for home in (0, 1):
+        assert street.read_cost(home, 6) < street.read_cost(home, 4) - 0.15
+
+
+def test_the_plan_obeys_the_other_instructions(street):
+    for change, sells in (("sell_above=25", False), ("sell_above=12", True), ("sell=false", False)):
+        instruct(street.folder, "m1", change)
+        assert any(slot.net_wh > 0 for slot in find_plan(street).slots.values()) == sells
+    instruct(street.folder, "m1", "trade=false")
+    assert find_plan(street) is None
