@@ -10,6 +10,10 @@ from time import process_time
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import invariant
+from gridpact.core.model import HomePattern, VehiclePattern
+from gridpact.core.model.assets import DailyWindow, Planning
+from gridpact.core.model.devices import HeatPump, Trips
+from gridpact.lab.benches.agents import BATTERY
 from gridpact.lab.benches.day import Figures, through_the_year
 from gridpact.lab.resource_usage import peak_memory_mb
 from gridpact.node.engine.identity import MEMORY
@@ -25,6 +29,19 @@ if TYPE_CHECKING:
 
 REPEAT_S = 3.0
 """Processor time for which a short case is repeated; the fastest run counts."""
+CAR = VehiclePattern(
+    name="car",
+    capacity_wh=60_000,
+    charge_w=11_000,
+    charge_permille=950,
+    discharge_w=0,
+    discharge_permille=950,
+    at_home=DailyWindow(frozenset(range(7)), 17 * 60, 7 * 60),
+    arrival_wh=48_000 - Trips().mean_wh,
+    needed_wh=48_000,
+    trips=Trips(),
+)
+HOME = HomePattern(planning=Planning.PLAIN, battery=BATTERY, vehicles=(CAR,), heat_pump=HeatPump())
 
 
 class Case(NamedTuple):
@@ -35,6 +52,8 @@ class Case(NamedTuple):
     has_grid: bool = False
     has_baseline: bool = False
     """Whether the scenario is also timed on the in-memory ledger engine, as a baseline."""
+    planning: str = ""
+    """If given, every member has a battery, a car and a heat pump, and plans by this method."""
 
 
 CASES = (
@@ -44,6 +63,10 @@ CASES = (
     Case(100, 365),
     Case(1_000, 1),
     Case(10_000, 1),
+    Case(1_000, 1, planning="self_consumption"),
+    Case(10_000, 1, planning="self_consumption"),
+    Case(1_000, 1, planning="local_market"),
+    Case(10_000, 1, planning="local_market"),
 )
 
 
@@ -58,6 +81,8 @@ def bench_study(cases: Sequence[Case] = CASES) -> dict[str, Figures]:
     figures = {}
     for case in cases:
         name = f"{case.members} members x {case.days} days{', grid' if case.has_grid else ''}"
+        if case.planning:
+            name += f", devices, {case.planning}"
         with worker_pool(1, get_context("spawn")) as pool:
             figures[name] = pool.submit(_measure, case).result()
     return figures
@@ -73,6 +98,9 @@ def build_scenario(case: Case) -> Scenario:
         member if row < count else replace(member, participant_id=f"{member.participant_id}-{row}")
         for row, member in zip(range(case.members), cycle(village.members), strict=False)
     )
+    if case.planning:
+        home = replace(HOME, planning=Planning[case.planning.upper()])
+        members = tuple(replace(member, home=home) for member in members)
     village = replace(village, members=members)
     if case.days == 1:
         return village

@@ -63,7 +63,8 @@ class HeatStep(NamedTuple):
     """Electrical energy at full power."""
 
 
-class HeatSteps(NamedTuple):
+@dataclass(frozen=True, slots=True, eq=False)
+class HeatSteps:
     """The steps of consecutive slots."""
 
     steps: tuple[HeatStep, ...]

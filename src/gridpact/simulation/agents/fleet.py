@@ -99,10 +99,11 @@ class Fleet:
         has_event = is_outdated | (self._deadline_s <= slot.end_s) | (self._arrival_s < next_end_s)
         for row in sorted({*has_event.nonzero()[0].tolist(), *self._steered_runs_wh}):
             home, state = self.homes[row], self._update_state(row)
-            home.pass_deadlines()
-            has_news = state.admit_arrivals()
+            if self._deadline_s.item(row) <= slot.end_s:
+                home.pass_deadlines()
             if is_over:
                 continue
+            has_news = state.admit_arrivals(next_end_s)
             if is_outdated[row] or (has_news and not home.admit_cars(self.number)):
                 home.revise(self.number)
                 self._load_plan(row)

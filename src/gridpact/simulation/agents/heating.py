@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import math
 from bisect import insort
+from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.operations.agents.slot_costs import SlotMarket
-    from gridpact.simulation.agents.building import HeatStep
+    from gridpact.simulation.agents.building import HeatStep, HeatSteps
 
 SCALE_MIN = 1e-6
 """Remaining share of old heat below which offers are rescaled, so that no float underflows."""
@@ -48,6 +49,12 @@ def schedule_heating(
     """
     wanted = _buy_heat(heat_uwh, steps, net_wh, markets) if preheat else [0] * len(steps)
     return simulate_heating(heat_uwh, steps, wanted)
+
+
+@lru_cache(maxsize=32)  # It ignores loads and prices, so equal buildings get the same plan.
+def run_thermostat(heat_uwh: int, forecast: HeatSteps) -> HeatPlan:
+    """Return the plan that holds the lower end of the comfort band."""
+    return simulate_heating(heat_uwh, forecast.steps, [0] * len(forecast.steps))
 
 
 def simulate_heating(

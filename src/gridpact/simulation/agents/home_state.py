@@ -104,14 +104,15 @@ class HomeState:
             self.runs.append(self.later_runs.pop())
         while self.later_parked and self.later_parked[-1].earliest_s < until_s:
             self.parked.append(self.later_parked.pop())
-        self.admit_arrivals()
+        if self.parked:
+            self.admit_arrivals(self.row.at(self.next_s).end_s)
 
-    def admit_arrivals(self) -> bool:
-        """Reveal the drawn stays that begin in the next slot; return whether a guess has changed.
+    def admit_arrivals(self, end_s: int) -> bool:
+        """Reveal the drawn stays that begin before `end_s`; return whether a guess has changed.
 
         A car that is overdue is expected an hour later.
         """
-        changed, end_s = False, self.row.at(self.next_s).end_s
+        changed = False
         for parked in self.parked:
             if parked.actual is None:
                 continue

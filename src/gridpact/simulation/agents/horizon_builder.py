@@ -15,7 +15,7 @@ from gridpact.core.model.assets import Planning, Window, room_wh, whole_slots
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.operations.agents.slot_costs import LocalMarket, SlotMarket
 from gridpact.operations.agents.storage import floors_uwh
-from gridpact.simulation.agents.heating import HeatPlan, schedule_heating
+from gridpact.simulation.agents.heating import HeatPlan, run_thermostat, schedule_heating
 from gridpact.simulation.agents.horizon import (
     DeferrableLoad,
     HomeBattery,
@@ -34,10 +34,10 @@ from gridpact.simulation.agents.peak_pricing import cap_market
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from gridpact.core.model import Slot
+    from gridpact.core.model import Slot, SlotRow
     from gridpact.core.model.assets import PlanPrices
     from gridpact.operations.agents.slot_costs import SlotOutlook
-    from gridpact.simulation.agents.building import HeatStep
+    from gridpact.operations.agents.storage import Storage
     from gridpact.simulation.agents.home_state import HomeState, VehicleStay
     from gridpact.simulation.agents.horizon import Key
     from gridpact.simulation.agents.import_limits import ImportLimiter
@@ -155,11 +155,15 @@ def _schedule_heat_pump(
     building = state.building
     if building is None:
         return None
-    steps: Sequence[HeatStep] = building.describe_all(state.row, slots, forecast=True).steps
-    if limiter is not None:
-        steps = limiter.limit_heating(slots, steps, base)
+    forecast = building.describe_all(state.row, slots, forecast=True)
+    steps = (
+        forecast.steps if limiter is None else limiter.limit_heating(slots, forecast.steps, base)
+    )
     preheat = state.home.planning.plans_storage
-    plan = schedule_heating(building.heat_uwh, steps, base, markets, preheat=preheat)
+    if preheat or steps is not forecast.steps:
+        plan = schedule_heating(building.heat_uwh, steps, base, markets, preheat=preheat)
+    else:
+        plan = run_thermostat(building.heat_uwh, forecast)
     base[:] = map(sub, base, plan.energy_wh)
     return HomeHeating(building.heat_uwh, steps, plan)
 
@@ -229,28 +233,44 @@ def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[D
 
 def build_vehicle(state: HomeState, parked: VehicleStay, slots: Sequence[Slot]) -> ParkedVehicle:
     """Return a vehicle's limits and minimum charge levels, also if it leaves after the horizon."""
-    stay, vehicle = parked.stay, parked.vehicle
-    ahead = [*slots, *state.row.until(slots[-1].end_s, stay.departure_s)]
-    last = bisect_left(ahead, stay.departure_s, key=attrgetter("end_s"))
-    first = max(0, bisect_right(ahead, stay.arrival_s, hi=last + 1, key=attrgetter("start_s")) - 1)
-    at_home, window = ahead[first : last + 1], stay.window
-    charge_wh = slot_limits_wh(window, vehicle.charge_w, at_home)
-    due_uwh = [0] * (last - first) + [parked.needed_uwh]
-
-    def pad(values: list[int]) -> list[int]:
-        return ([0] * first + values + [0] * len(slots))[: len(slots)]
-
+    window, vehicle, needed_uwh = parked.stay.window, parked.vehicle, parked.needed_uwh
+    span, charge_wh, floor_uwh = _limit_stay(
+        state.row,
+        slots[0].start_s,
+        len(slots),
+        window,
+        vehicle.charge_w,
+        (parked.storage, needed_uwh),
+    )
     return ParkedVehicle(
         key=parked.key,
         storage=parked.storage,
         stored_uwh=parked.stored_uwh,
-        span=slice(first, min(last + 1, len(slots))),
-        charge_limit_wh=pad(charge_wh),
+        span=span,
+        charge_limit_wh=charge_wh,
         discharge_limit_wh=slot_limits_wh(window, vehicle.discharge_w, slots),
-        floor_uwh=pad(floors_uwh([parked.storage] * len(at_home), charge_wh, due_uwh)),
-        needed_uwh=parked.needed_uwh,
-        stays_on=stay.departure_s > slots[-1].end_s,
+        floor_uwh=floor_uwh,
+        needed_uwh=needed_uwh,
+        stays_on=window.end_s > slots[-1].end_s,
     )
+
+
+@lru_cache(maxsize=32)  # Until their cars arrive, many homes expect the same stay.
+def _limit_stay(
+    row: SlotRow, start_s: int, count: int, window: Window, power_w: int, need: tuple[Storage, int]
+) -> tuple[slice, list[int], list[int]]:
+    """Return a stay's slots within a horizon, and its charging limits and floors in all of them."""
+    slots, (storage, needed_uwh) = row.following(start_s, count), need
+    ahead = [*slots, *row.until(slots[-1].end_s, window.end_s)]
+    last = bisect_left(ahead, window.end_s, key=attrgetter("start_s")) - 1
+    first = max(0, bisect_right(ahead, window.start_s, hi=last + 1, key=attrgetter("start_s")) - 1)
+    charge_wh = slot_limits_wh(window, power_w, ahead[first : last + 1])
+    floor_uwh = floors_uwh(
+        [storage] * len(charge_wh), charge_wh, [0] * (last - first) + [needed_uwh]
+    )
+    before, after = [0] * first, [0] * count
+    span = slice(first, min(last + 1, count))
+    return span, (before + charge_wh + after)[:count], (before + floor_uwh + after)[:count]
 
 
 def _build_battery(

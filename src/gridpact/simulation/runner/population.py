@@ -179,6 +179,8 @@ class Population:
         for row, home in self._homes.items():
             # A home that leaves must not postpone anything to the day after.
             slots = min(horizon.stop, self._memberships.get(row, horizon).stop) - first
+            if home.home.planning is Planning.PLAIN and not home.home.deferrable:
+                slots = end - first  # Only a load that runs past midnight needs the next day.
             if slots not in prices:
                 tariffs = self._prices[first : first + slots]
                 prices[slots] = expected_prices(tariffs, signed=has_series)
