@@ -9,6 +9,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import IntEnum
 
+from gridpact.core.model.file_notes import NO_NOTES, FileNotes
+
+OUTDOOR_C = (-60, 60)
+"""Lowest and highest outdoor temperature that a scenario may have."""
 MC_PER_C = 1000
 
 
@@ -50,6 +54,7 @@ class Weather:
     """Temperature in each interval of `step_s` seconds."""
     source: str = ""
     """Name and SHA-256 of the file of the series."""
+    notes: FileNotes = field(default=NO_NOTES, repr=False, compare=False)
 
     @property
     def end_s(self) -> int:

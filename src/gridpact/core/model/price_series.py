@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+from gridpact.core.model.file_notes import NO_NOTES, FileNotes
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +25,7 @@ class PriceSeries:
     """Warnings about keys of the tariff that the series overrides."""
     factor: float = 1.0
     """The factor that the prices include; used only for warnings."""
+    notes: FileNotes = field(default=NO_NOTES, repr=False, compare=False)
 
     @property
     def key(self) -> str:

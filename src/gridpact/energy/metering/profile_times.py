@@ -83,7 +83,7 @@ def read_times(
         rows, labels, rules = _read_across(rows, time_columns[0], value_columns, keys, rules, file)
     elif time.kind == "numbered":
         dates, numbers = rows.text(time_columns[0]), rows.text(time_columns[-1])
-        labels, rules = _read_numbered(dates, numbers, rules, file)
+        labels, rules = read_numbered(dates, numbers, rules, file)
     else:
         labels = rows.labels(time_columns)
     return rows, labels, lambda length_s: replace(rules, interval_s=length_s or rules.interval_s)
@@ -157,12 +157,12 @@ def _read_across(
     clocks = read_column_clocks(columns, is_end=rules.label is IntervalLabel.END)
     if len(clocks) < len(columns):
         numbers = TextColumn([str(number + 1) for number in range(len(columns))], positions)
-        return rows, *_read_numbered(rows.text(date_column), numbers, rules, file)
+        return rows, *read_numbered(rows.text(date_column), numbers, rules, file)
     labels = rows.text(date_column).join(TextColumn(clocks, positions), join_date_and_clock)
     return rows, labels, rules
 
 
-def _read_numbered(
+def read_numbered(
     dates: TextColumn, numbers: TextColumn, rules: TimeRules, file: str
 ) -> tuple[TextColumn, TimeRules]:
     """Return the start of each row's interval, given its date and its number within the day."""

@@ -3,30 +3,38 @@
 from __future__ import annotations
 
 import hashlib
+from collections import defaultdict
 from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 from itertools import compress, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-import polars as pl
-
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.model import IntervalLabel
 from gridpact.core.model.assets import utc_text
-from gridpact.energy.prices.columns import choose_prices, read_columns
-from gridpact.energy.prices.intervals import read_intervals
-from gridpact.energy.prices.units import PriceUnit, find_units
-from gridpact.energy.tables.fixed_point import decimal_point, parse_number
-from gridpact.energy.tables.problems import PROBLEMS_SHOWN, unreadable_file
+from gridpact.core.model.file_notes import FileNotes
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.energy.metering.detection.vocabulary import NO_VALUE
+from gridpact.energy.prices.columns import choose_decimal_mark, choose_prices, choose_unit
+from gridpact.energy.series.columns import read_columns
+from gridpact.energy.series.times import TimeOptions, read_row_times
+from gridpact.energy.series.zones import MARKET_ZONE
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.fixed_point import parse_number
+from gridpact.energy.tables.problems import unreadable_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from datetime import date, tzinfo
     from pathlib import Path
 
-    from gridpact.energy.prices.columns import Columns
+    from gridpact.energy.prices.units import PriceUnit
+    from gridpact.energy.series.columns import Columns
 
-NO_PRICE = frozenset({"", "-", "n/e", "n/a", "na", "nan", "null"})
+NO_PRICE = NO_VALUE | {"n/e"}
 """Cells that mark a missing price. ENTSO-E writes `n/e` for "not expected"."""
 _CACHED_FILES_MAX = 8
-_CACHE: dict[tuple[str, PriceFormat], list[PriceRow]] = {}
+_CACHE: dict[tuple[str, PriceFormat], Prices] = {}
 """The rows of the latest files by name and hash, since a sweep reads them for every run."""
 
 
@@ -34,7 +42,9 @@ _CACHE: dict[tuple[str, PriceFormat], list[PriceRow]] = {}
 class PriceFormat:
     """The facts about a price file that its user states."""
 
-    unit: PriceUnit
+    currency: str
+    unit: PriceUnit | None = None
+    """None if the file must state it."""
     column: str = ""
     """Name of the price column; empty if the file shows it."""
     time_zone: str = ""
@@ -54,15 +64,24 @@ class PriceRow(NamedTuple):
     line: int
 
 
-def read_prices(paths: Sequence[Path], form: PriceFormat) -> tuple[list[PriceRow], list[str]]:
-    """Return the rows of some files in chronological order, and each file's name and SHA-256.
+class Prices(NamedTuple):
+    """The usable rows of price files."""
 
-    Rows without a price are left out. Files may overlap where they agree.
+    rows: list[PriceRow]
+    unit: PriceUnit
+    notes: FileNotes
+
+
+def read_prices(paths: Sequence[Path], form: PriceFormat) -> tuple[Prices, list[str]]:
+    """Return the prices of some files in chronological order, and each file's name and SHA-256.
+
+    Rows that are empty, faulty or contradictory leave gaps. Files may overlap where they agree.
 
     Raises:
-        InputError: a file is unreadable or ambiguous, has another unit, or prices a time twice.
+        InputError: a file is unreadable or ambiguous, has another unit, or has no usable row.
     """
     rows: list[PriceRow] = []
+    files: list[Prices] = []
     sources = []
     for path in paths:
         try:
@@ -75,50 +94,47 @@ def read_prices(paths: Sequence[Path], form: PriceFormat) -> tuple[list[PriceRow
             _CACHE.clear()
         _CACHE[sources[-1], form] = own
         known = {row[:3] for row in rows}
-        rows += [row for row in own if row[:3] not in known]
-    if len(paths) > 1:
-        rows.sort()
-        _check_overlaps(rows)
-    return rows, sources
-
-
-def _read_file(path: Path, form: PriceFormat) -> list[PriceRow]:
-    columns = _select_auction(read_columns(path), form.sequence)
-    if not columns.lines:
-        raise columns.reject("has no rows; export the days of the run")
-    name = choose_prices(columns, form.column)
-    _check_unit(columns, name, form.unit)
-    texts = [cell.replace("\u2212", "-") for cell in columns.cells[name]]
-    point = decimal_point([pl.Series(texts, dtype=pl.String)])
-    marked = [text for text in texts if "," in text or "." in text]
-    # Beside 150, `decimal_point` takes 98.125 for 98125, but prices do have three decimals.
-    if point is None or (marked and not any(point in text for text in marked)):
-        raise columns.reject(
-            f"has prices such as {shown(marked[0])}, whose mark may separate decimals or "
-            "thousands; save them with two or four decimals"
-        )
-    values = {text: parse_number(text, point) for text in set(texts)}
-    priced = [text.lower() not in NO_PRICE for text in texts]
-    for line, text in compress(zip(columns.lines, texts, strict=True), priced):
-        if values[text] is None:
-            columns.problems.note(line, f"{shown(text)} is not a price; write a plain number")
-    intervals = read_intervals(columns, priced, form.time_zone)
-    if columns.problems.count:
-        raise InputError(columns.problems.problems())
-    rows = sorted(
-        PriceRow(*interval, value, path.name, columns.lines[row])
-        for row, interval in intervals.items()
-        if (value := values[texts[row]]) is not None
-    )
+        rows += [row for row in own.rows if row[:3] not in known]
+        files.append(own)
+        form = replace(form, unit=own.unit)
+    rows, overlaps = _drop_overlaps(sorted(rows))
     if not rows:
-        raise columns.reject(f"has no price in the column {shown(name)}; choose another column")
-    _check_overlaps(rows)
-    return rows
+        raise InputError([Problem(*overlaps[0][1].split(": ", 1))])
+    choices = tuple(choice for file in files for choice in file.notes.choices)
+    faults = [fault for file in files for fault in file.notes.faults]
+    return Prices(rows, files[0].unit, FileNotes(choices, (*faults, *overlaps))), sources
+
+
+def _read_file(path: Path, form: PriceFormat) -> Prices:
+    columns = _select_auction(read_columns(path), form.sequence)
+    name = choose_prices(columns, form.column, form.currency)
+    unit = choose_unit(columns, name, form.unit, form.currency)
+    point, texts = choose_decimal_mark(columns, name, unit, form.currency), columns.cells[name]
+    times = read_row_times(columns, name, TimeOptions(form.time_zone))
+    if times.rules.label is IntervalLabel.END:
+        raise columns.reject("has only the ends of its intervals; add a column with their starts")
+    starts_s, ends_s = times.times_s, times.ends_s
+    has_ends = len(ends_s) == len(starts_s)
+    inferred_s = {} if has_ends else _infer_ends(columns, starts_s, times.rules.zone)
+    values = {text: parse_number(text, point) for text in set(texts)}
+    rows = []
+    for row, start_s in starts_s.items():
+        value, end_s = values[texts[row]], ends_s.get(row) or inferred_s[start_s]
+        if value is None:
+            if texts[row].lower() not in NO_PRICE:
+                columns.skip(row, f"{shown(texts[row])} is not a price; write a plain number")
+        elif end_s <= start_s:
+            columns.skip(row, "the end is no time after the start; correct it")
+        else:
+            rows.append(PriceRow(start_s, end_s, value, path.name, columns.lines[row]))
+    if not rows:
+        raise columns.reject_rows(f"has no usable price in {shown(name)}; choose another column")
+    return Prices(rows, unit, columns.build_notes(starts_s))
 
 
 def _select_auction(columns: Columns, sequence: int) -> Columns:
     """Keep the rows of one auction, in an export of ENTSO-E's new platform."""
-    areas = sorted(set(columns.get("area")) - {""})
+    areas = sorted(set(columns.get("area") + columns.get("pricearea")) - {""})
     if len(areas) > 1:
         raise columns.reject(f"has prices of several areas: {shown(', '.join(areas))}; export one")
     numbers = [cell[-1:] if cell[-1:].isdecimal() else "" for cell in columns.get("sequence")]
@@ -139,36 +155,43 @@ def _select_auction(columns: Columns, sequence: int) -> Columns:
     return replace(columns, cells=cells, lines=list(compress(columns.lines, keep)))
 
 
-def _check_unit(columns: Columns, name: str, unit: PriceUnit) -> None:
-    """Reject a file that states another unit or currency than its user does."""
-    label = " ".join((name, columns.units.get(name, ""), *set(columns.get("unit"))))
-    currencies = {cell.upper() for cell in columns.get("currency") if len(cell) == 3}
-    currencies -= {text.upper() for text in NO_PRICE}
-    # For some areas, ENTSO-E's old platform writes [Currency/MWh] and has a column of currencies.
-    labels = [label.replace("Currency/", f"{code}/") for code in currencies or {unit.money}]
-    stated = find_units(" ".join(labels)) or find_units(columns.title)
-    if len(unit.money) == 3:
-        stated |= {PriceUnit(code, unit.energy) for code in currencies - {s.money for s in stated}}
-    if others := sorted(stated - {unit}):
-        is_foreign = len({unit.money, *(s.money for s in others)} - {"ct"}) > 1
-        remedy = (
-            "gridpact converts no currency, so use prices in the scenario's currency"
-            if is_foreign
-            else "correct unit, or the file"
+def _infer_ends(columns: Columns, starts_s: dict[int, int], zone: tzinfo) -> dict[int, int]:
+    """Return the end for each start, so that a missing row leaves a gap.
+
+    An interval is the shortest step between rows. Up to an hour, each market day has its own, since
+    day-ahead prices were hourly until September 2025 and are quarter-hourly since.
+    """
+    times = sorted(set(starts_s.values()))
+    if len(times) < 2:
+        raise columns.reject_rows(
+            "has too few rows to show how long a price applies; add a column end"
         )
-        listed = " and ".join(map(str, others))
-        raise columns.reject(f'has prices in {listed}, but unit is "{unit}"; {remedy}')
+    shortest_s = min(later - earlier for earlier, later in pairwise(times))
+    if shortest_s >= SECONDS_PER_DAY - SECONDS_PER_HOUR:  # Days have 23 to 25 hours.
+        return {s: int((datetime.fromtimestamp(s, zone) + timedelta(1)).timestamp()) for s in times}
+    market_zone = parse_zone(MARKET_ZONE)
+    days: dict[date, list[int]] = defaultdict(list)
+    for start_s in times:
+        days[datetime.fromtimestamp(start_s, market_zone).date()].append(start_s)
+    ends_s: dict[int, int] = {}
+    for day in days.values():
+        step_s = min((later - earlier for earlier, later in pairwise(day)), default=shortest_s)
+        length_s = step_s if step_s <= SECONDS_PER_HOUR else shortest_s
+        ends_s |= {start_s: start_s + length_s for start_s in day}
+    return ends_s
 
 
-def _check_overlaps(rows: Sequence[PriceRow]) -> None:
-    problems: list[Problem] = []
-    for pair in pairwise(rows):
-        if pair[1].start_s < pair[0].end_s and len(problems) < PROBLEMS_SHOWN:
-            first, second = sorted(pair, key=lambda row: (row.file, row.line))
-            message = (
-                f"has a second price for {utc_text(pair[1].start_s)}, after {first.file}:"
-                f"{first.line}; correct the time of one row, or remove it"
+def _drop_overlaps(rows: Sequence[PriceRow]) -> tuple[list[PriceRow], list[tuple[int, str]]]:
+    """Return the sorted rows that overlap no other, and the time and fault of each overlap."""
+    faults, dropped, latest = [], set[PriceRow](), rows[0]
+    for row in rows[1:]:
+        if row.start_s < latest.end_s:
+            dropped |= {latest, row}
+            fault = (
+                f"{row.file}:{row.line}: has a second price for {utc_text(row.start_s)}, beside "
+                f"{latest.file}:{latest.line}; correct the time of one row, or remove it"
             )
-            problems.append(Problem(f"{second.file}:{second.line}", message))
-    if problems:
-        raise InputError(problems)
+            faults.append((row.start_s, fault))
+        if row.end_s > latest.end_s:
+            latest = row
+    return [row for row in rows if row not in dropped], faults

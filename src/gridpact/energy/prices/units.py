@@ -18,6 +18,15 @@ _UNIT = re.compile(
     r"|(?<![a-z])(eur|usd|gbp|chf|dkk|nok|sek|pln|czk|ct|cents?)_([km])wh",
     re.IGNORECASE,
 )
+_CODES = "EUR|USD|GBP|CHF|DKK|NOK|SEK|PLN|CZK|HUF|RON|BGN|RSD|UAH|ISK|AUD|NZD|CAD|JPY|CNY|INR|BRL"
+_SIGNS = {
+    "€|euros?": {"EUR"},
+    "£|pence": {"GBP"},
+    "rp|rappen": {"CHF"},
+    "zł": {"PLN"},
+    "kč": {"CZK"},
+    "[öø]re|kr": {"DKK", "NOK", "SEK", "ISK"},
+}
 
 
 class PriceUnit(NamedTuple):
@@ -47,6 +56,18 @@ def find_units(text: str) -> set[PriceUnit]:
     ['ct/kWh']
     """
     return set(map(_build_unit, _UNIT.finditer(text)))
+
+
+def find_currencies(text: str) -> set[str]:
+    """Return the currencies that a text may mean.
+
+    >>> find_currencies("SpotPriceDKK"), find_currencies("Europe, Rp./kWh")
+    ({'DKK'}, {'CHF'})
+    """
+    words = re.findall(r"[€£]|[^\W\d_]+", re.sub("(?<=[a-z])(?=[A-Z])", " ", text).lower())
+    codes = {word.upper() for word in words if re.fullmatch(_CODES, word.upper())}
+    signs = [sign for sign in _SIGNS if any(re.fullmatch(sign, word) for word in words)]
+    return codes or {code for sign in signs for code in _SIGNS[sign]}
 
 
 def parse_unit(text: str) -> PriceUnit | None:

@@ -2,24 +2,17 @@
 
 from __future__ import annotations
 
-from itertools import pairwise
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from gridpact.core.errors import InputError, Problem, shown
-from gridpact.core.model import IntervalLabel
-from gridpact.core.model.assets import utc_text
-from gridpact.core.model.devices import MC_PER_C, Emitter, HeatPump, Weather
-from gridpact.energy.tables.calendar import parse_zone
-from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.reader import open_table
-from gridpact.energy.tables.table import missing_columns
-from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
+from gridpact.core.errors import InputError
+from gridpact.core.model.devices import MC_PER_C, OUTDOOR_C, Emitter, HeatPump, Weather
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.energy.tables.calendar import midnight_s
 from gridpact.simulation.scenario.homes import check_weather
 from gridpact.simulation.scenario.profile_table import read_zone
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from datetime import tzinfo
     from pathlib import Path
 
     from gridpact.core.model import ProfileSource
@@ -34,7 +27,6 @@ PUMP_KEYS = {
 }
 EMITTERS = {"radiator": Emitter.RADIATOR, "floor": Emitter.FLOOR}
 INDOOR_C = (5, 30)
-OUTDOOR_C = (-60, 60)
 SERIES_KEYS = ("column", "file", "time_column", "time_zone")
 
 
@@ -85,90 +77,32 @@ def read_weather(
 def _read_series_keys(
     table: TableReader, folder: Path, profiles: ProfileSource, run: RunDays
 ) -> Weather | None:
-    column = table.text("column", "the name of the column with degrees Celsius")
+    # Imported here, because these modules load polars.
+    from gridpact.energy.series.times import TimeOptions
+    from gridpact.energy.series.weather import read_temperatures
+
+    column = table.text("column", "the name of the column with temperatures", default="")
     own = table.has("file") or len(profiles.files) != 1
     name = table.text("file", "a path relative to the scenario file") if own else ""
     time_column = table.text(
         "time_column", "the name of a column", default="" if own else profiles.time_column
     )
-    zone = run.zone
-    if table.has("time_zone"):
-        zone = parse_zone(read_zone(table, None))
-    elif not own and profiles.time_zone:
-        zone = parse_zone(profiles.time_zone)
+    zone = read_zone(table, None) if table.has("time_zone") else ""
     if not table.is_valid:
         return None
+    run_zone = str(run.zone).removeprefix("UTC") or "UTC"  # An offset prints as UTC+01:00.
+    path, delimiter, options = folder / name, None, TimeOptions(zone, run_zone, time_column)
+    if not own:
+        path, delimiter = profiles.files[0], profiles.delimiter
+        zone = zone or profiles.time_zone or ""
+        options = TimeOptions(zone, run_zone, time_column, profiles.month_first, profiles.label)
+    end_s = midnight_s(run.first_day + timedelta(days=run.days), run.zone)
+    needed_s = range(run.slots.start_s - SECONDS_PER_DAY, end_s)
     try:
-        path = folder / name if own else profiles.files[0]
-        weather = _read_series(path, time_column, column, zone, None if own else profiles)
+        weather = read_temperatures(path, column, options, needed_s, delimiter)
         check_weather(weather, run)
     except InputError as error:
         for problem in error.problems:
             table.problem("file" if own else "column", str(problem))
         return None
     return weather
-
-
-def _read_series(
-    path: Path, time_column: str, column: str, zone: tzinfo, profiles: ProfileSource | None
-) -> Weather:
-    """Read evenly spaced temperatures, with the notation of `profiles` if the file is theirs."""
-    import polars as pl
-
-    table = open_table(path, profiles.delimiter if profiles else None, [column])
-    columns = [*(time_column or table.header[0]).split(" + "), column]
-    if missing := missing_columns(table, columns):
-        raise InputError([Problem(table.name, message) for message in missing.values()])
-    log = ProblemLog(table.name)
-    frame, _ = table.rows(columns, log)
-    lines, cells = frame["line"].to_list(), frame[str(len(columns) - 1)].fill_null("").to_list()
-    parts = [str(number) for number in range(len(columns) - 1)]
-    labels = frame.select(pl.concat_str(parts, separator=" ").fill_null("")).to_series()
-    is_month_first = profiles.month_first if profiles else None
-    if is_month_first is None:
-        is_month_first = bool(month_first(labels))
-    clock = Clock(zone, IntervalLabel.START, 0, month_first=is_month_first)
-    starts_s: list[int] = []
-    values_mc: list[int] = []
-    for line, time_s, cell in zip(lines, clock.times(labels).tolist(), cells, strict=True):
-        instants_s = [time_s]
-        if time_s < 0:
-            instants_s = [] if time_s == NOT_A_TIME else clock.candidates(time_s, 0)[0]
-        # Of the two instants of a repeated local time, take the first that is still ahead.
-        ahead_s = [start_s for start_s in instants_s if not starts_s or start_s > starts_s[-1]]
-        if not ahead_s:
-            log.note(line, "has no valid time after that of the row before; correct or sort it")
-        starts_s += ahead_s[:1]
-        values_mc.append(_parse_temperature_mc(cell, line, log))
-    step_s = 0 if log.count else _find_step_s(starts_s, lines, log)
-    if log.count:
-        raise InputError(log.problems())
-    start_s = starts_s[0] - (step_s if profiles and profiles.label is IntervalLabel.END else 0)
-    return Weather(None, start_s, step_s, tuple(values_mc), f"{path.name} {table.sha256()}")
-
-
-def _parse_temperature_mc(cell: str, line: int, log: ProblemLog) -> int:
-    low, high = OUTDOOR_C
-    try:
-        value = float(cell.replace(",", "."))
-    except ValueError:
-        value = float("nan")
-    if low <= value <= high:
-        return round(value * MC_PER_C)
-    log.note(line, f"{shown(cell)} is not a temperature; give degrees Celsius, {low} to {high}")
-    return 0
-
-
-def _find_step_s(starts_s: Sequence[int], lines: Sequence[int], log: ProblemLog) -> int:
-    """Return the interval between rows, and note the gaps."""
-    if len(starts_s) < 2:
-        log.note_file("has fewer than two rows; add the temperatures of the run")
-        return 0
-    step_s = min(later - earlier for earlier, later in pairwise(starts_s))
-    for line, (earlier, later) in zip(lines[1:], pairwise(starts_s), strict=True):
-        if later - earlier != step_s:
-            gap = f"no rows from {utc_text(earlier + step_s)} to {utc_text(later)}"
-            is_uneven = (later - earlier) % step_s
-            remedy = "space the rows evenly in UTC" if is_uneven else "add the missing rows"
-            log.note(line, f"{gap}, in a file with a row every {step_s} s; {remedy}")
-    return step_s

@@ -102,10 +102,12 @@ def check_weather(weather: Weather, run: RunDays) -> None:
     start_s = run.slots.start_s - SECONDS_PER_DAY
     end_s = midnight_s(run.first_day + timedelta(days=run.days), run.zone)
     if weather.series_mc and not weather.start_s <= start_s < end_s <= weather.end_s:
+        gap_s = start_s if start_s < weather.start_s else max(start_s, weather.end_s)
         message = (
-            f"has temperatures from {utc_text(weather.start_s)} to {utc_text(weather.end_s)}, but "
-            f"the run and the day before it last from {utc_text(start_s)} to {utc_text(end_s)}; "
-            "add the missing rows"
+            f"has a temperature every {weather.step_s} s from {utc_text(weather.start_s)} to "
+            f"{utc_text(weather.end_s)}, but the run and the day before it last from "
+            f"{utc_text(start_s)} to {utc_text(end_s)}; add the missing rows, evenly spaced"
+            f"{weather.notes.explain_gap(gap_s)}"
         )
         raise InputError([Problem(weather.source.rpartition(" ")[0], message)])
 

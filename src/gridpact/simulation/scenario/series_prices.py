@@ -64,7 +64,8 @@ def _average(series: PriceSeries, slot: Slot, zone: tzinfo) -> int:
         row, time_s = bisect_right(series.ends_s, start_s), start_s
         while time_s < end_s:
             if row == len(series.starts_s) or series.starts_s[row] > time_s:
-                raise InputError([Problem(series.key, _describe_gap(series, row, time_s, zone))])
+                gap = _describe_gap(series, row, time_s, zone) + series.notes.explain_gap(time_s)
+                raise InputError([Problem(series.key, gap)])
             until_s = min(end_s, series.ends_s[row])
             total += series.prices_micro_per_kwh[row] * (until_s - time_s)
             row, time_s = row + 1, until_s

@@ -57,10 +57,10 @@ def check_series(scenario: Scenario) -> Sequence[Problem]:
 
 
 def list_series_warnings(scenario: Scenario) -> list[str]:
-    """Return the warnings about the series of a valid scenario."""
-    remarks: list[str] = []
+    """Return the remarks about the price and weather series of a valid scenario."""
+    remarks = scenario.weather.notes.list_remarks("weather") if scenario.weather else []
     for series in scenario.tariff.series:
-        remarks += series.remarks
+        remarks += [*series.remarks, *series.notes.list_remarks(series.key)]
         day = scenario.first_day + timedelta(days=series.shift_days)
         if series.shift_days % 7:
             remarks.append(
@@ -99,7 +99,8 @@ def _read_table(
         return None
     files = table.text("file", "a path, or a list of paths", joined="\n")
     form = PriceFormat(
-        unit=_read_unit(table, currency),
+        currency=currency,
+        unit=_read_unit(table, currency) if table.has("unit") else None,
         column=table.text("column", "the name of a column", default=""),
         time_zone=read_zone(table, default="") if table.has("time_zone") else "",
         sequence=table.integer("sequence", 1, SEQUENCE_MAX, default=0),
@@ -112,21 +113,22 @@ def _read_table(
     if not has_valid_keys:
         return None
     try:
-        rows, sources = read_prices([folder / name for name in files.split("\n")], form)
+        paths = [folder / name for name in files.split("\n")]
+        (rows, unit, notes), sources = read_prices(paths, form)
     except InputError as error:
         for problem in error.problems:
             table.problem("file", str(problem))
         return None
     starts_s, ends_s, values, _, _ = zip(*rows, strict=True)
-    scale = form.unit.micro_per_kwh
-    _check_magnitude(table, [abs(value) * scale // ONE for value in values], form.unit, currency)
+    scale = unit.micro_per_kwh
+    _check_magnitude(table, [abs(value) * scale // ONE for value in values], unit, currency)
     numerator, denominator = scale * factor.numerator, ONE * factor.denominator
     prices = (divide_half_even(v * numerator, denominator) + markup_micro_per_kwh for v in values)
     warn = f"tariff.{price} has no effect, also in windows: tariff.{price}_series replaces it"
     remarks = (warn,) if _has_constant(tariff, price) else ()
     shift_days = (day - first_day).days
     series = PriceSeries(
-        price, starts_s, ends_s, (*prices,), shift_days, (*sources,), remarks, float(factor)
+        price, starts_s, ends_s, (*prices,), shift_days, (*sources,), remarks, float(factor), notes
     )
     return series if table.is_valid else None
 

@@ -106,11 +106,15 @@ def spreadsheet(rows):
     return "Datum;Uhrzeit;Preis in €/MWh\r\n" + "".join(lines)
 
 
-def read(folder, *texts, unit="EUR/MWh", **stated):
+def load(folder, *texts, unit="EUR/MWh", **stated):
     paths = [folder / f"prices{number or ''}.csv" for number, _ in enumerate(texts)]
     for path, text in zip(paths, texts, strict=True):
         path.write_text(text, encoding="utf-8")
-    rows, _ = read_prices(paths, PriceFormat(parse_unit(unit), **stated))
+    return read_prices(paths, PriceFormat("EUR", parse_unit(unit), **stated))[0]
+
+
+def read(folder, *texts, **stated):
+    rows = load(folder, *texts, **stated).rows
     return [(row.start_s, row.end_s, row.value * 100 / ONE) for row in rows]
 
 
@@ -166,8 +170,67 @@ def test_daily_prices_last_until_midnight(tmp_path):
     assert read(tmp_path, text, time_zone="Europe/Berlin") == rows
 
 
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("-37.64", "n.a."),
+        ("T01:", "T33:"),
+        ("-37.64", "1,2"),
+        ("64\n", "64\n2025-05-31T23:00Z,5\n"),
+    ],
+)
+def test_a_faulty_row_leaves_a_gap_that_names_it(tmp_path, old, new):
+    text = plain(ROWS).replace(old, new)
+    assert read(tmp_path, text) == [ROWS[0], *ROWS[2:]]
+    assert "prices.csv:3" in load(tmp_path, text).notes.explain_gap(ROWS[1][0])
+
+
+@pytest.mark.parametrize(
+    ("header", "cells"),
+    [
+        ("HourUTC,PriceArea,SpotPriceDKK,SpotPriceEUR", "DK1,7,"),
+        ("Time zone: GMT\ntime,price", ""),
+        ("time,price\nUTC,-", ""),
+        ("time,Zeitzone,price", "UTC,"),
+    ],
+)
+def test_the_zone_is_found_wherever_the_file_states_it(tmp_path, header, cells):
+    lines = (f"\n{local(s, UTC):%Y-%m-%d %H:%M},{cells}{c / 100}" for s, _, c in ROWS)
+    assert read(tmp_path, header + "".join(lines), time_zone="Europe/Berlin") == ROWS
+
+
+def test_the_time_of_an_export_states_no_zone(tmp_path):
+    text = "Exported at 10:00 UTC\n" + spreadsheet(ROWS)
+    assert read(tmp_path, text, time_zone="Europe/Berlin") == ROWS
+
+
+def test_an_offset_in_the_header_must_agree_with_the_stated_zone(tmp_path):
+    text = spreadsheet(ROWS).replace("Uhrzeit", "Uhrzeit (UTC+2)")
+    assert read(tmp_path, text) == read(tmp_path, text, time_zone="Europe/Berlin") == ROWS
+    with pytest.raises(InputError):
+        read(tmp_path, text.replace("UTC+2", "UTC+1"), time_zone="Europe/Berlin")
+
+
+@pytest.mark.parametrize("day", ["autumn", "autumn quarters"])
+@pytest.mark.parametrize("form", ["{0}", "{1:%H:%M}-{2:%H:%M}"])
+def test_intervals_may_be_numbers_or_ranges_beside_a_date(tmp_path, day, form):
+    lines = (
+        f"\n{local(s):%d.%m.%Y};{form.format(number, local(s), local(e))};{c / 100}"
+        for number, (s, e, c) in enumerate(DAYS[day], start=1)
+    )
+    assert read(tmp_path, "Day;Hour;Price" + "".join(lines), time_zone="Europe/Berlin") == DAYS[day]
+
+
+def test_the_unit_of_the_file_shows_that_three_digits_are_decimals(tmp_path):
+    text = "time;ct/kWh\n2025-06-01T00:00Z;8,125\n2025-06-01T01:00Z;150\n"
+    prices = load(tmp_path, text, unit="")
+    assert (str(prices.unit), [row.value / ONE for row in prices.rows]) == ("ct/kWh", [8.125, 150])
+
+
 REJECTED = {
-    "second price": plain([*ROWS, ROWS[2]]),
+    "DKK": plain(ROWS).replace("price", "SpotPriceDKK"),
+    "SEK": "Currency: SEK\n" + plain(ROWS),
+    "CHF": plain(ROWS).replace("price", "Rp./kWh"),
     "GBP/MWh": entsoe_old(ROWS).replace("EUR", "GBP"),
     "PLN/MWh": entsoe_old(ROWS).replace("[EUR", "[Currency").replace('"EUR"', '"PLN"'),
     "ct/kWh": awattar_json(ROWS).replace("Eur/MWh", "Cent/kWh", 1),
@@ -179,10 +242,7 @@ REJECTED = {
     "column": "time,a,b\n2025-06-01T00:00Z,1,2\n2025-06-01T01:00Z,1,2\n",
     "either way round": "time (UTC),price\n03/04/2025 00:00,1\n03/04/2025 01:00,2\n",
     "decimals or thousands": "time;price\n2025-06-01T00:00Z;1,234\n2025-06-01T01:00Z;2,345\n",
-    "98.125": "time,price\n2025-06-01T00:00Z,98.125\n2025-06-01T01:00Z,150\n",
     "only the ends": plain(ROWS).replace("time", "period_end"),
-    "not a price": plain(ROWS).replace("-37.64", "cheap"),
-    "not a time": plain(ROWS).replace("T03:", "T33:"),
     "does not exist": entsoe_old(DAYS["spring"]).replace('"",""', '"1","EUR"'),
     "after the start": awattar_csv([(s, s, c) for s, _, c in ROWS]),
     "too few rows": plain(ROWS[:1]),

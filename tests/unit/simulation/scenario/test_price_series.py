@@ -93,7 +93,7 @@ def test_prices_of_another_day_keep_their_wall_clock_times(tmp_path, day, source
         ("no price for 2016-06-09 23:00", [90] * 23, {}),
         ("markup: is missing", [90] * 24, {"series": {"markup": None}}),
         ("markup: is 20 EUR", [90] * 24, {"series": {"markup": 20}}),
-        ("unit: is missing", [90] * 24, {"series": {"unit": None}}),
+        ("not state one unit", [90] * 24, {"series": {"unit": None}}),
         ("unit: .* not a unit", [90] * 24, {"series": {"unit": "EUR"}}),
         ("unit: .* currency", [90] * 24, {"currency": "CHF"}),
         ("unit: .* median", [90] * 24, {"series": {"unit": "EUR/kWh"}}),

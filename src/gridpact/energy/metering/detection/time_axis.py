@@ -170,9 +170,9 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     columns = _chosen_columns(table, settings) or find_time_columns(table)
     # The reader reports malformed rows when it applies the profile.
     data = load_rows(table, table.header, columns[0], ProblemLog(table.name))
-    numbered = _find_interval_numbers(table, data, columns)
+    numbered = find_interval_numbers(table, data, columns)
     if not numbered and len(columns) == 1:
-        columns += _find_hours(table, data, columns[0])
+        columns += find_hours(table, data, columns[0])
     stamps = data.labels(columns[:1] if numbered else columns)
     labels, codes = stamps.texts, stamps.codes.astype(np.int64)
     dates = _choose_date_order(labels, settings)
@@ -243,7 +243,7 @@ def _has_time_of_day(table: Table, column: str) -> bool:
     return any(":" in cell and not _MIDNIGHT.search(cell) for cell in sample_cells(table, column))
 
 
-def _find_hours(table: Table, data: Rows, date_column: str) -> tuple[str, ...]:
+def find_hours(table: Table, data: Rows, date_column: str) -> tuple[str, ...]:
     """Find a column with the hours 0 to 23 beside plain dates."""
     dates = sample_cells(table, date_column)
     if _has_time_of_day(table, date_column) or len(set(dates)) * 2 > len(dates):
@@ -256,7 +256,7 @@ def _find_hours(table: Table, data: Rows, date_column: str) -> tuple[str, ...]:
     return ()
 
 
-def _find_interval_numbers(
+def find_interval_numbers(
     table: Table, data: Rows, columns: Sequence[str]
 ) -> tuple[str, int] | None:
     """Find a column that numbers the intervals of each day from 1, and their length in seconds."""

@@ -1,0 +1,205 @@
+"""The time of each row of a price or weather file, found and parsed by the meter readers."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import UTC
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import numpy as np
+import polars as pl
+
+from gridpact.core.errors import shown
+from gridpact.core.model import IntervalLabel
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.energy.metering.clock_changes import resolve_marks
+from gridpact.energy.metering.detection import time_axis
+from gridpact.energy.metering.layout import TimeRules
+from gridpact.energy.metering.profile_times import read_numbered
+from gridpact.energy.metering.rows import Rows
+from gridpact.energy.metering.series_names import SUM
+from gridpact.energy.series.columns import OPEN_METEO
+from gridpact.energy.series.zones import find_stated_zone
+from gridpact.energy.tables import timestamps
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.frame_table import FrameTable
+from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
+
+if TYPE_CHECKING:
+    from datetime import tzinfo
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.series.columns import Columns
+
+_END = re.compile(r"(?i)(?<![a-z])(?:end|ende|ending|endtime|bis|to|until)(?![a-z])")
+_SPAN = r"[\d)Z]\s[-\u2013]\s(\d+[-./]\d+[-./]\d+.*)"
+"""The second of two full timestamps, as ENTSO-E writes a market time unit (MTU)."""
+
+
+@dataclass(frozen=True, slots=True)
+class TimeOptions:
+    """The facts about a file's times that its user states."""
+
+    zone: str = ""
+    """Zone of the times, if the file states none."""
+    default_zone: str = ""
+    """The zone to assume if nobody states one; empty to reject such a file."""
+    column: str = ""
+    month_first: bool | None = None
+    label: IntervalLabel | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class RowTimes:
+    """The valid times of a file in Unix seconds, by the index of their row."""
+
+    times_s: dict[int, int]
+    ends_s: dict[int, int]
+    """The ends of the intervals, for the rows that state both start and end."""
+    rules: TimeRules
+
+
+def read_row_times(columns: Columns, value_column: str, options: TimeOptions) -> RowTimes:
+    """Return the rows' times, and record the choices and the faulty rows in `columns`.
+
+    Raises:
+        InputError: there are no times, or their zone or the order of day and month is unknown.
+    """
+    frame = pl.DataFrame(columns.cells).drop(value_column)
+    names, end_column = _choose_columns(columns, frame, options.column)
+    table = FrameTable(Path(columns.file), frame)
+    rows, numbered = Rows(np.array(columns.lines), frame.to_dict()), None
+    if len(names) == 1 and 2 * frame[names[0]].n_unique() < frame.height:
+        numbered = time_axis.find_interval_numbers(table, rows, names)
+        names += numbered[:1] if numbered else time_axis.find_hours(table, rows, names[0])
+    labels = rows.labels(names[:1] if numbered else names)
+    is_end = not numbered and not options.column and _END.search(names[-1])
+    label = options.label or (IntervalLabel.END if is_end else IntervalLabel.START)
+    month_first = False if re.match(r"MTU\b", names[0]) else options.month_first
+    if month_first is None and (month_first := timestamps.month_first(labels.texts)) is None:
+        raise columns.reject(
+            f"has dates such as {shown(labels[0])}, in which day and month could be either "
+            "way round; write them as 2025-06-01"
+        )
+    texts = pl.Series(labels.texts).gather(labels.codes)
+    if numbered:  # Programs append T00:00Z to a plain date, which states no zone.
+        texts = texts.str.replace(r"[ T]\d\d?:.*", "")
+    has_ends = end_column and len(names) == 1
+    ends = frame[end_column] if has_ends else texts.str.extract(_SPAN).fill_null("")
+    zone = _choose_zone(columns, names, pl.concat([texts, ends]), options, month_first)
+    rules = TimeRules(zone, label, month_first)
+    if numbered:
+        labels, rules = read_numbered(labels, rows.text(names[1]), rules, columns.file)
+        texts = pl.Series(labels.texts).gather(labels.codes)
+        columns.choices.append(f"{shown(names[1])} counts each day's intervals from 1")
+    times_s = _place_rows(columns, value_column, texts, rules)
+    return RowTimes(times_s, _read_ends(times_s, texts, ends, rules), rules)
+
+
+def find_usual_step_s(times_s: IntArray) -> int:
+    """Return the most common distance between valid times, or 0 if there are too few."""
+    steps_s, counts = np.unique(np.diff(np.unique(times_s[times_s >= 0])), return_counts=True)
+    return int(steps_s[counts.argmax()]) if len(steps_s) else 0
+
+
+def _choose_columns(
+    columns: Columns, frame: pl.DataFrame, wanted: str
+) -> tuple[tuple[str, ...], str]:
+    """Return the columns that make up a row's time, and the column of ends if there is one."""
+    if wanted:
+        return tuple(map(columns.find, wanted.split(SUM))), ""
+    names = columns.list_times()
+    if not names:
+        raise columns.reject("has no column of times; add one, such as 2025-06-01T12:00+02:00")
+    ends = [name for name in names if _END.search(name)]
+    starts = [name for name in names if name not in ends]
+    end = ends[0] if starts and ends else ""
+    if starts and starts[0] in columns.select(timestamps.looks_like_seconds):
+        return (starts[0],), end
+    clocks = sorted(columns.select(time_axis.is_clock), key=lambda name: bool(_END.search(name)))
+    candidates = frame[list(dict.fromkeys([*(starts or ends), *clocks]))]
+    return time_axis.find_time_columns(FrameTable(Path(columns.file), candidates)), end
+
+
+def _choose_zone(
+    columns: Columns,
+    names: tuple[str, ...],
+    texts: pl.Series,
+    options: TimeOptions,
+    month_first: bool,
+) -> tzinfo:
+    def differ(*zones: str) -> bool:
+        clocks = [
+            Clock(parse_zone(z), IntervalLabel.END, 0, month_first=month_first) for z in zones
+        ]
+        first_s, second_s = (clock.guesses(clock.times(texts)) for clock in clocks)
+        return not np.array_equal(first_s, second_s)
+
+    if not differ("UTC", "+01:00"):  # Every time has an offset of its own.
+        return parse_zone(options.zone or "UTC")
+    stated = find_stated_zone(columns, names)
+    name = stated or options.zone or options.default_zone
+    if not name:
+        raise columns.reject(
+            'has times without a UTC offset; add their time_zone, such as "Europe/Berlin" or "UTC"'
+        )
+    try:
+        zone = parse_zone(name)
+    except ValueError as error:
+        raise columns.reject(str(error)) from error
+    # People also write UTC+1 for a local time with summer time, so either side may be right.
+    is_vague = stated.startswith(("+", "-")) and not OPEN_METEO.search(columns.title)
+    if is_vague and options.zone and differ(stated, options.zone):
+        raise columns.reject(
+            f'states the offset {stated}, but time_zone is "{options.zone}"; remove the wrong one'
+        )
+    if name != options.zone:
+        reason = "as the file states" if stated else "unless you set time_zone"
+        columns.choices.append(f"the times in {shown(names[-1])} are in {zone}, {reason}")
+    return zone
+
+
+def _place_rows(
+    columns: Columns, value_column: str, texts: pl.Series, rules: TimeRules
+) -> dict[int, int]:
+    clock = Clock(rules.zone, rules.label, SECONDS_PER_HOUR, month_first=bool(rules.month_first))
+    marks, rows = clock.times(texts), np.arange(len(texts))
+    guesses_s = clock.guesses(marks)
+    if np.sign(np.diff(guesses_s[guesses_s >= 0])).sum() < 0:
+        rows = rows[::-1]  # The newest row comes first.
+    step_s = find_usual_step_s(guesses_s) or SECONDS_PER_HOUR
+    order, times_s, nonexistent = resolve_marks(marks[rows], clock, step_s)
+    rows = rows[order]
+    for row in rows[nonexistent].tolist():
+        # A value in the skipped hour shows that the zone is wrong, which concerns every row.
+        if re.search("[1-9]", columns.cells[value_column][row]):
+            raise columns.reject(
+                f"{shown(texts[row])} does not exist in {rules.zone}, where a clock change skips "
+                "it; set time_zone to the zone of the file, or remove the row"
+            )
+    for row in np.flatnonzero(marks == NOT_A_TIME).tolist():
+        if columns.cells[value_column][row]:
+            columns.skip(row, f"{shown(texts[row])} is not a time; write 2025-06-01T12:00+02:00")
+    return dict(zip(rows[times_s >= 0].tolist(), times_s[times_s >= 0].tolist(), strict=True))
+
+
+def _read_ends(
+    starts_s: dict[int, int], starts: pl.Series, ends: pl.Series, rules: TimeRules
+) -> dict[int, int]:
+    """Return the first instant after each start that its end can denote, or else the start."""
+    clock, wall_clock = (
+        Clock(zone, IntervalLabel.END, SECONDS_PER_HOUR, month_first=bool(rules.month_first))
+        for zone in (rules.zone, UTC)
+    )
+    marks = clock.times(ends).tolist()
+    lengths_s = (wall_clock.times(ends) - wall_clock.times(starts)).tolist()
+    ends_s = {}
+    for row in starts_s.keys() & (ends != "").arg_true().to_list():
+        instants = [marks[row]]
+        if NOT_A_TIME < marks[row] < 0:
+            length_s = lengths_s[row] if 0 < lengths_s[row] <= SECONDS_PER_HOUR else 0
+            instants, _ = clock.candidates(marks[row], length_s)
+        ends_s[row] = min((s for s in instants if s > starts_s[row]), default=starts_s[row])
+    return ends_s
