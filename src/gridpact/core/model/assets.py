@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from enum import IntEnum
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.devices import DEFAULT_YEAR, HeatPump, Weather
@@ -423,6 +424,7 @@ def charge_needed_wh(vehicle: ElectricVehicle, stay: Stay) -> int:
     return ceil_divide(missing_wh * PERMILLE, vehicle.charge_permille)
 
 
+@lru_cache(maxsize=4096)  # The homes of a street share their daily windows.
 def _local_time_to_unix_s(day: date, minute: int, zone: tzinfo) -> int:
     """Convert a local time to Unix seconds.
 

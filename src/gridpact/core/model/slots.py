@@ -87,7 +87,7 @@ def _get_start_s(slot: Slot) -> int:
     return slot.start_s
 
 
-@lru_cache(maxsize=16)
+@lru_cache(maxsize=128)
 def _list_following_slots(row: SlotRow, start_s: int, count: int) -> tuple[Slot, ...]:
     slots = []
     for _ in range(count):

@@ -123,7 +123,9 @@ class Chargers:
         end_s = np.minimum(self.departure_s, slot.end_s)
         connected_s = end_s - np.maximum(self._arrival_s, slot.start_s)
         room_wh = (self._max_uwh - self.stored_uwh) // self._gain_uwh
-        in_wh = np.minimum(self.charge_w * connected_s // SECONDS_PER_HOUR, room_wh)
+        in_wh: IntArray = np.minimum(self.charge_w * connected_s // SECONDS_PER_HOUR, room_wh)
+        if wanted_wh.min() >= 0:
+            return np.minimum(wanted_wh, in_wh)
         out_wh = np.minimum(self._discharge_w * connected_s // SECONDS_PER_HOUR, -surplus_wh)
         out_wh = np.maximum(np.minimum(out_wh, self.stored_uwh // UWH_PER_WH), 0)
         energy_wh: IntArray = np.minimum(np.maximum(wanted_wh, -out_wh), in_wh)

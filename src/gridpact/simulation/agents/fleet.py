@@ -226,7 +226,8 @@ class Fleet:
             if home.peak is not None:
                 chargers.floor_uwh[self.number :, row] = home.vehicle_floor_uwh[parked.key][rest]
         for chargers in all_chargers[len(connected) :]:
-            chargers.connect(row, None)
+            if chargers.stays[row] is not None:
+                chargers.connect(row, None)
         arrivals_s = [parked.earliest_s for parked in stays if parked.stay.arrival_s >= end_s]
         self._arrival_s[row] = min(arrivals_s, default=self.slots[-1].end_s)
         self._deadline_s[row] = home.find_deadline_s()

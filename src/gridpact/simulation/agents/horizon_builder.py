@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, NamedTuple, cast
 from gridpact.core.model.assets import Planning, Window, room_wh, whole_slots
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.operations.agents.slot_costs import LocalMarket, SlotMarket
-from gridpact.operations.agents.storage import floors_uwh
 from gridpact.simulation.agents.heating import HeatPlan, run_thermostat, schedule_heating
 from gridpact.simulation.agents.horizon import (
     DeferrableLoad,
@@ -68,6 +67,8 @@ class Expectations(NamedTuple):
 
     def skip(self, count: int) -> Expectations:
         """Return the expectations without their first slots."""
+        if not count:
+            return self
         slots, net_wh, markets, leftover, day_ends = self
         day_ends = [end - count for end in day_ends if end > count]
         return Expectations(slots[count:], net_wh[count:], markets[count:], leftover, day_ends)
@@ -265,9 +266,15 @@ def _limit_stay(
     last = bisect_left(ahead, window.end_s, key=attrgetter("start_s")) - 1
     first = max(0, bisect_right(ahead, window.start_s, hi=last + 1, key=attrgetter("start_s")) - 1)
     charge_wh = slot_limits_wh(window, power_w, ahead[first : last + 1])
-    floor_uwh = floors_uwh(
-        [storage] * len(charge_wh), charge_wh, [0] * (last - first) + [needed_uwh]
-    )
+    # This is `floors_uwh` without self-discharge: the need, less what later slots can charge.
+    gain_uwh = storage.gain_uwh
+    needed_uwh = min(needed_uwh, storage.max_uwh - gain_uwh + 1)
+    floor_uwh = [0] * len(charge_wh)
+    for number in reversed(range(len(charge_wh))):
+        if needed_uwh <= 0:
+            break
+        floor_uwh[number] = needed_uwh
+        needed_uwh -= charge_wh[number] * gain_uwh
     before, after = [0] * first, [0] * count
     span = slice(first, min(last + 1, count))
     return span, (before + charge_wh + after)[:count], (before + floor_uwh + after)[:count]

@@ -167,9 +167,9 @@ class PlannedHome:
         has_new_weather = home.weather.series_mc and home.planning is not Planning.PLAIN
         if is_coupled or has_new_weather or len(home.vehicles) > 1 or home.vehicles[0].discharge_w:
             return False
-        slots, _, markets, leftover, _ = self._expected.skip(number)
-        stays = [parked for parked in state.parked if parked.stay.arrival_s < slots[0].end_s]
-        if stays:
+        end_s = self.slots[number].end_s
+        if stays := [parked for parked in state.parked if parked.stay.arrival_s < end_s]:
+            slots, _, markets, leftover, _ = self._expected.skip(number)
             base_wh = list(self.plan.surplus_wh[past:])
             for planned_wh in self.plan.vehicle_wh.values():
                 base_wh = list(map(add, base_wh, planned_wh[past:]))
