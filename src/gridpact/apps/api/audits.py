@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from gridpact.apps.api.functions import Function, hide_frames
+from gridpact.core.arguments import PATH, check_types
 from gridpact.core.user_functions import using_rule
 from gridpact.node import audit_ledger
 from gridpact.node.storage.store import GENESIS
@@ -25,6 +26,7 @@ def audit(ledger: str | Path, root: str = "", *, market: Function | None = None)
     Raises:
         InputError: the folder holds no ledger, or the ledger needs a function that is not given.
     """
+    check_types(ledger=(ledger, PATH), root=(root, str))
     folder = Path(ledger)
     if (folder / "ledger" / GENESIS).is_file():
         folder /= "ledger"

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import numpy as np
 
+from gridpact.core.arguments import check_types
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import TieRule
 from gridpact.core.registry import load, order_books
@@ -80,6 +81,7 @@ def clear_auction(
     Source: [WANG24], section 3.2.2; each market's package in `gridpact.markets` documents our
     deviations.
     """
+    check_types(tie=(tie, str), market=(market, str))
     import polars as pl
 
     problems: list[Problem] = []
@@ -114,6 +116,8 @@ def clear_auction(
 
 def _orders(side: str, book: Book, problems: list[Problem]) -> Orders | None:
     """Validate one side of a book; on failure, append to `problems` and return None."""
+    if not hasattr(book, "columns"):  # Any library's data frame will do.
+        check_types(**{side: (book, Mapping)})
     names = [str(name) for name in (book if isinstance(book, Mapping) else book.columns)]
     before = len(problems)
     allowed = (*REQUIRED, *OPTIONAL)

@@ -30,6 +30,7 @@ from gridpact.community.views.books.records import read_records
 from gridpact.community.views.history import list_requests
 from gridpact.community.views.questions import list_questions
 from gridpact.community.views.summary.service import MoneyView
+from gridpact.core.arguments import PATH, check_types
 from gridpact.node.signer.keyfile import SigningKey, unlock, unlock_with
 
 if TYPE_CHECKING:
@@ -70,6 +71,7 @@ class Community:
         author: str = "",
         mail_password: str = "",
     ) -> None:
+        check_types(folder=(folder, PATH))
         self.folder, self._passphrase = Path(folder), passphrase
         self._author = author or execution.get_system_user()
         self._mail_password = mail_password or os.environ.get("GRIDPACT_MAIL_PASSWORD", "")
@@ -81,6 +83,7 @@ class Community:
         Raises:
             InputError: the action is not possible.
         """
+        check_types(action=(action, Action))
         office = self._open(action)
         return action.plan(office, clock.today(office))
 
@@ -102,6 +105,7 @@ class Community:
             InputError: the action is not possible.
             StoreError: the disk failed, or the ledger is damaged.
         """
+        check_types(action=(action, Action), plan=(plan, Plan | None))
         values = repr((action, _hash_files(action))) if request_id else ""
         request = execution.Request("python", self._author, request_id or token_hex(), values)
         with lock_folder(self.folder):
@@ -141,6 +145,7 @@ class Community:
         Raises:
             InputError: no member or several members have this name, number or id.
         """
+        check_types(first=(first, date), last=(last, date))
         office = Office.open(self.folder, cache=self._cache)
         return MoneyView(office).summarize(read_records(office).find_member(member), first, last)
 

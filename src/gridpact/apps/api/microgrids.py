@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, install
+from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
 
 if TYPE_CHECKING:
-    from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
     from gridpact.markets.microgrid.io.window import MicrogridWindow
     from gridpact.markets.microgrid.solver import MicrogridClearing
 
@@ -20,6 +21,7 @@ def load_microgrids(path: str | Path) -> MicrogridWindow:
     Raises:
         InputError: the file is invalid; lists all problems.
     """
+    check_types(path=(path, PATH))
     from gridpact.markets.microgrid.io.window import load_microgrids as load
 
     return load(Path(path))
@@ -43,6 +45,10 @@ def clear_microgrids(
 
     Source: [AEPS22], eqs. (1)-(18).
     """
+    check_types(
+        terms=(terms, MicrogridTerms), bids=(bids, Iterable), weights=(weights, Iterable | None)
+    )
+    check_types(**{f"bids[{index}]": (bid, MicrogridBid) for index, bid in enumerate(bids)})
     try:
         from gridpact.markets.microgrid.solver import clear_microgrids as clear
     except ImportError as error:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Self
 
 from gridpact.apps.api.audits import audit
 from gridpact.apps.api.trade_frames import build_orders, build_scores, build_trades
+from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import RunResult
 from gridpact.core.version import __version__
@@ -198,6 +199,7 @@ class Result:
         Raises:
             StoreError: the file could not be written.
         """
+        check_types(path=(path, PATH))
         with keep_ledgers_open():
             write_report(self.result, Path(path))
         return Path(path)

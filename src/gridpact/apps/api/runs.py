@@ -7,12 +7,15 @@ import shutil
 import tempfile
 import warnings
 from collections.abc import Mapping, Sequence
+from numbers import Integral
 from pathlib import Path
 from typing import Any, TypeVar
 
 from gridpact.apps.api.functions import Function, Strategies, add_functions, hide_frames
 from gridpact.apps.api.results import Result
 from gridpact.apps.api.run_folder import LEDGER, run_into_folder
+from gridpact.consensus.engines import ENGINES
+from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning
 from gridpact.core.model import CertificatePolicy, RunResult, Scenario
 from gridpact.core.model.certificate_schemes import SCHEMES
@@ -82,8 +85,14 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
     Warns:
         SettingWarning: a setting had no effect, or firm settlement gave a gain without trade.
     """
+    check_types(
+        out=(out, PATH | None), engine=(engine, str), validators=(validators, Integral | None)
+    )
+    problems = _check_engine(engine, validators)
     name, rule = (market, None) if isinstance(market, str) else (None, market)
-    chosen = choose_scenario(scenario, days=days, seed=seed, market=name, certificates=certificates)
+    chosen = choose_scenario(
+        scenario, days=days, seed=seed, market=name, certificates=certificates, problems=problems
+    )
     chosen, log = add_functions(chosen, rule, strategy, engine), TradeLog()
     if out is not None:
         target = Path(out)
@@ -136,6 +145,14 @@ def choose_scenario(
     Raises:
         InputError: the input is invalid; lists all problems.
     """
+    check_types(
+        scenario=(scenario, PATH | Mapping | Scenario | None),
+        days=(days, Integral | None),
+        seed=(seed, Integral | None),
+        market=(market, str | None),
+        certificates=(certificates, str | None),
+    )
+    days, seed = (None if value is None else int(value) for value in (days, seed))  # from NumPy
     if isinstance(scenario, Mapping):
         with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
             content = convert_dictionary(scenario, Path(folder))
@@ -186,6 +203,14 @@ def choose_scenario(
         seed=chosen.seed if seed is None else seed,
         certificates=policy,
     )
+
+
+def _check_engine(engine: str, validators: int | None) -> list[Problem]:
+    if engine not in ENGINES:
+        return [Problem("engine", f"{engine!r} is not one of: {', '.join(ENGINES)}")]
+    if ENGINES[engine].network and validators is not None and validators < 1:
+        return [Problem("validators", f"{validators} is too few for {engine}; pass 1 or more")]
+    return []
 
 
 def _read(

@@ -9,6 +9,7 @@ from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from itertools import chain, islice
+from numbers import Number
 from os import PathLike
 from pathlib import Path
 from typing import Any
@@ -23,6 +24,7 @@ from gridpact.apps.api.sweep_results import (
 )
 from gridpact.apps.api.sweep_table import FILE, FinishedRun, SweepTable, lock_folder, tabulate_run
 from gridpact.apps.api.sweep_warnings import list_setting_warnings
+from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import (
     GridpactError,
     InputError,
@@ -114,6 +116,12 @@ def _run_sweep(
     progress: Callable[[int, int], None] | None,
 ) -> Iterator[tuple[SweepTable, str, str]]:
     """Finish all runs, and yield them with name and currency while the folder is locked."""
+    check_types(vary=(vary, Mapping), out=(out, PATH | None), jobs=(jobs, Number))
+    for field, values in vary.items():
+        check_types(vary=(field, str), **{f"vary[{field!r}]": (values, Iterable)})
+    check_types(dask=(dask or None, str | None))
+    if progress and not callable(progress):
+        raise InputError([Problem("progress", f"{progress!r} is not a function; pass one")])
     if jobs != -1 and jobs < 1:
         raise InputError([Problem("jobs", f"{jobs} is not allowed; allowed: 1 or more, or -1")])
     grid = {field: _distinct(values) for field, values in vary.items()}

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
+from numbers import Number
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import numpy as np
 
+from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowToTrace, SolvedFlow, Trace
 from gridpact.energy.carbon import Store
@@ -153,6 +155,13 @@ def trace(
 
     Source: [SUN23], section 3.1; `gridpact.energy.carbon` documents our deviations.
     """
+    check_types(
+        imports=(imports, PATH | None),
+        injections=(injections, PATH | None),
+        hours=(hours, Number | None),
+        meters=(meters, str),
+        stores=(stores, Iterable),
+    )
     try:
         series = _series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
         parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
@@ -212,8 +221,12 @@ def _factor(name: str, value: Any) -> tuple[float, float]:
     where = f"t_per_mwh[{name!r}]"
     if isinstance(value, str):
         return technology_factor(value, where)
-    low, high = value if isinstance(value, tuple) else (value, value)
-    return checked_interval(float(low), float(high), where)
+    try:
+        low, high = map(float, value if isinstance(value, tuple) else (value, value))
+    except (TypeError, ValueError) as error:
+        message = f"{value!r} is not a factor; pass a number, a tuple (low, high) or a technology"
+        raise InputError([Problem(where, message)]) from error
+    return checked_interval(low, high, where)
 
 
 def _in_memory(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from gridpact.core.arguments import check_types
 from gridpact.core.errors import InputError, Problem, hash_from
 from gridpact.core.model import Bill, BillLine, CarbonLine, CarbonStatement
 from gridpact.ledger.app.proof_values import Statement, open_claim
@@ -73,6 +74,7 @@ def verify_carbon(proof: bytes, root: str) -> ProvedCarbon:
 
 def _verify_statement(proof: bytes, root: str) -> tuple[Statement | None, int]:
     """Verify a proof against a root; return the proved statement and the block height."""
+    check_types(proof=(proof, bytes | bytearray | memoryview | str), root=(root, str))
     root_hash = hash_from(root, "root")
     try:
         proved = check_proof(read_proof(proof), root_hash)

@@ -31,6 +31,7 @@ from gridpact.apps.client.messages import (
 from gridpact.apps.client.rejections import advise_on_order
 from gridpact.apps.client.server import Server, ServerError
 from gridpact.apps.client.signer import Signer
+from gridpact.core.arguments import PATH, check_types
 from gridpact.core.codec import Name, Wire, decode
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Side, Verdict
@@ -85,6 +86,7 @@ class MemberClient:
         key_file: str | PathLike[str],
         passphrase_file: str | PathLike[str] | None = None,
     ) -> None:
+        check_types(server=(server, str), member=(member, str), key_file=(key_file, PATH))
         self._address, self._member = server, member
         passphrase = None if passphrase_file is None else Path(passphrase_file)
         self._file = MemberKeyFile(Path(key_file), passphrase)
@@ -137,6 +139,7 @@ class MemberClient:
             energy_wh: energy to trade, at least 1 Wh.
             price_micro_per_kwh: limit price in millionths of the currency; 12 cents are 120_000.
         """
+        check_types(start=(start, datetime), side=(side, str))
         checks = (
             (
                 "start",
@@ -172,6 +175,7 @@ class MemberClient:
 
     def cancel_order(self, order: Order) -> None:
         """Cancel an order before its gate closes."""
+        check_types(order=(order, Order))
 
         async def send(server: Server, signer: Signer) -> None:
             body = CancelOrder(signer.market.market, order.start_s, order.number)
@@ -211,6 +215,7 @@ class MemberClient:
 
         `plant` can be left out if there is only one.
         """
+        check_types(first_day=(first_day, date), last_day=(last_day, date | None))
 
         def build(contracts: Contracts) -> ShareOffer:
             terms = SupplyTerms(
@@ -230,10 +235,12 @@ class MemberClient:
 
     def withdraw_offer(self, offer: Contract) -> None:
         """Withdraw an open offer."""
+        check_types(offer=(offer, Contract))
         self._sign_step(Kind.WITHDRAW_SHARE, lambda now: ContractStep(*offer.identify(now.today)))
 
     def accept_offer(self, offer: Contract, first_day: date, point: str = "") -> Contract:
         """Accept exactly the terms of `offer`. `point` can be left out if there is only one."""
+        check_types(offer=(offer, Contract), first_day=(first_day, date))
 
         def build(contracts: Contracts) -> ShareAcceptance:
             details = choose_point("point", point, contracts.points), first_day.isoformat()
@@ -245,6 +252,7 @@ class MemberClient:
         self, contract: Contract, price_micro_per_kwh: int, first_day: date, *, reason: str = ""
     ) -> Contract:
         """Announce a new price without VAT. Give a reason for an increase; the buyer sees it."""
+        check_types(contract=(contract, Contract), first_day=(first_day, date))
         details = first_day.isoformat(), price_micro_per_kwh, reason
         return self._sign_step(
             Kind.CHANGE_SUPPLY_PRICE,
@@ -255,6 +263,7 @@ class MemberClient:
         self, contract: Contract, last_day: date, *, by_agreement: bool = False
     ) -> Contract:
         """Give notice, or sign an earlier last day, which applies once both have signed it."""
+        check_types(contract=(contract, Contract), last_day=(last_day, date))
         details = last_day.isoformat(), int(by_agreement)
         return self._sign_step(
             Kind.END_SUPPLY, lambda now: EndNotice(*contract.identify(now.today), *details)

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import warnings
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from gridpact.apps.api.runs import choose_scenario
+from gridpact.core.arguments import check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning, install
 from gridpact.node.runtime.forks import call_in_new_process, has_inherited_polars
 from gridpact.simulation.scenario import load_profiles
 from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Mapping
     from datetime import date
     from pathlib import Path
 
@@ -41,6 +43,7 @@ def parallel_env(
     Raises:
         InputError: the input is invalid or not supported, or the extra `learning` is missing.
     """
+    check_types(members=(members, Iterable | None), days=(days, Iterable | None))
     try:
         from gridpact.apps.api.training.environments import MarketEnv
     except ModuleNotFoundError as error:
@@ -74,6 +77,7 @@ def member_env(
     steer_devices: bool = False,
 ) -> MemberEnv:
     """Return a Gymnasium `Env` in which one member learns; see `parallel_env` for the arguments."""
+    check_types(member=(member, str))
     market = parallel_env(
         scenario,
         members=[member],

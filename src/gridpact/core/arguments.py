@@ -1,0 +1,46 @@
+"""Checks of the arguments that programs pass to the Python API."""
+
+from __future__ import annotations
+
+import reprlib
+from collections.abc import Iterable, Mapping
+from datetime import date
+from numbers import Integral, Number
+from os import PathLike
+from types import NoneType
+from typing import TYPE_CHECKING, get_args
+
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from types import UnionType
+
+PATH: type | UnionType = str | PathLike
+_DESCRIPTIONS: dict[object, str] = {
+    str: "a string",
+    bytes: "bytes",
+    PathLike: "a path",
+    Integral: "an integer",
+    Number: "a number",
+    Iterable: "a list",
+    Mapping: "a dictionary",
+    date: "a datetime.date",
+    NoneType: "None",
+}
+
+
+def check_types(**arguments: tuple[object, type | UnionType]) -> None:
+    """Check arguments, each given as its value and the allowed types.
+
+    Raises:
+        InputError: lists all arguments of another type.
+    """
+    problems = []
+    for name, (value, allowed) in arguments.items():
+        if not isinstance(value, allowed):
+            kinds = get_args(allowed) or (allowed,)
+            names = (_DESCRIPTIONS.get(kind, f"an instance of {kind.__name__}") for kind in kinds)
+            fact = f"{reprlib.repr(value)} has the type {type(value).__name__}"
+            problems.append(Problem(name, f"{fact}; pass {' or '.join(names)}"))
+    if problems:
+        raise InputError(problems)
