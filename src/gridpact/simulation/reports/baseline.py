@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from gridpact.core.text.amounts import counted, energy_text, money_with_code, real_text
@@ -83,8 +85,10 @@ def describe_own_readings(result: RunResult, account: Account, at_tariffs: str) 
             f"Of your generation, {energy_text(account.spilled_wh)} had to be switched off, "
             f"against {energy_text(account.spilled_without_market_wh)} without the market."
         )
+    # Homes are sorted by id; a scan for each member's page would take quadratic time.
+    name, key = account.participant_id, attrgetter("participant_id")
     homes = (
-        build_frame([home for home in run if home.participant_id == account.participant_id], HOMES)
+        build_frame(run[bisect_left(run, name, key=key) : bisect_right(run, name, key=key)], HOMES)
         for run in (result.homes, result.homes_without_market)
     )
     sentences += [f"{label}: {text}." for label, text in compare_homes(*homes).items()]

@@ -100,7 +100,7 @@ class DeviceCharts:
         ]
         charge = [
             _span(label, device, values[f"{device}_soc_percent"], firsts)
-            for device, label in DEVICES.items()
+            for device, label in reversed(DEVICES.items())  # A battery's band would hide a car's.
             if f"{device}_soc_percent" in values
         ]
         panels = [
