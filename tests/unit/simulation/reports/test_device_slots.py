@@ -86,3 +86,18 @@ def test_a_study_on_the_ledger_records_no_series(monkeypatch: pytest.MonkeyPatch
     monkeypatch.delattr(HouseholdAgents, "record_series")
     scenario = load_scenario("scenario.toml", build_street(market={"mechanism": "bilateral"}))
     assert run_study(scenario).engine == "memory"
+
+
+def test_a_home_has_rows_only_while_it_is_a_member(tmp_path: Path) -> None:
+    rows = [f"2016-06-{d:02}T{h:02}:00:00Z,300,400,500" for d in range(1, 13) for h in range(24)]
+    (tmp_path / "load.csv").write_text("\n".join(["time,a,b,c", *rows]))
+    content = build_street(first_day=date(2016, 6, 9), days=2)
+    del content["population"]
+    content["profiles"] = {"source": "csv", "file": str(tmp_path / "load.csv"), "unit": "wh"}
+    content["participant"] = [
+        {"id": name, "load": name, "own_battery": True, "from": date(2016, 6, day)}
+        for name, day in (("c", 11), ("b", 10), ("a", 9))
+    ]
+    table = gridpact.run(content, engine="memory", out=tmp_path / "out").device_slots
+    assert table.select("participant", "load_w").rows() == [("a", 300)] * 24 + [("b", 400)] * 12
+    assert table["start_utc"][24] == table["start_utc"][12]

@@ -45,7 +45,10 @@ class DeviceReader:
         self._member_rows = {member.participant_id: row for row, member in enumerate(members)}
         self._rows = {name: row for row, name in enumerate(series.devices.participant_ids)}
         self.homes: dict[str, HomePattern] = {
-            member.participant_id: member.home for member in members if member.home is not None
+            member.participant_id: member.home
+            for member in members
+            # A home whose membership lies outside the run has no series.
+            if member.home is not None and member.participant_id in self._rows
         }
         self.lengths_s: IntArray = np.array([slot.slot.length_s for slot in result.slots])
 
