@@ -28,7 +28,8 @@ CAPACITY = {"capacity_per_kw_month": 31.0}
 def deliver_all(scenario, positions=None):
     profiles = load_profiles(scenario)
     prices = prices_of(scenario, profiles)
-    population = Population(scenario, profiles, prices, has_market=False, keeps_series=True)
+    population = Population(scenario, profiles, prices, has_market=False)
+    population.log.start_series(len(profiles.slots))
     for first, end in profiles.days:
         population.begin_day(first, end)
         for index in range(first, end):

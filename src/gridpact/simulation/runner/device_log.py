@@ -41,20 +41,19 @@ class DeviceLog:
 
     Args:
         homes: all homes of the run, by the member's row in ascending order.
-        slots: length of the series; 0 keeps only the totals.
     """
 
-    def __init__(self, homes: Mapping[int, PlannedHome], slots: int) -> None:
+    def __init__(self, homes: Mapping[int, PlannedHome]) -> None:
         self._homes, self._rows = homes, np.array(list(homes), np.int64)
         self._present: IntArray = np.arange(len(homes))
         self._totals = np.zeros((len(_TOTALS), len(homes)), np.int64)
         storages = (home.state.storage for home in homes.values())
         self._cell_uwh = np.array([storage.cell_uwh if storage else 1 for storage in storages])
         self.fallback_plans: Counter[int] = Counter()
-        self.start_series(slots)
+        self.start_series(0)
 
     def start_series(self, slots: int) -> None:
-        """Begin empty series of this length."""
+        """Begin empty series of this length; otherwise only the totals are kept."""
         names = tuple(home.home.participant_id for home in self._homes.values())
         self._values = np.zeros((len(fields(DeviceSeries)) - 1, len(names), slots), np.int64)
         self.series = DeviceSeries(names, *self._values)

@@ -66,7 +66,6 @@ class Population:
 
     Args:
         has_market: False in the paired run, in which homes plan by the grid's tariffs alone.
-        keeps_series: whether `log` keeps the devices' values of every slot.
     """
 
     def __init__(
@@ -76,7 +75,6 @@ class Population:
         prices: Sequence[SlotPrices],
         *,
         has_market: bool = True,
-        keeps_series: bool = False,
     ) -> None:
         self.has_market = has_market
         self._scenario, self._profiles, self._prices = scenario, profiles, prices
@@ -101,7 +99,7 @@ class Population:
         self._peaks = PeakPrices(scenario, profiles, prices)
         self._fleet: Fleet | None = None
         self._controls = {row: HomeControls(home) for row, home in self._homes.items()}
-        self.log = DeviceLog(self._all_homes, len(profiles.slots) if keeps_series else 0)
+        self.log = DeviceLog(self._all_homes)
         self._stores_unsold = Feature.LOCAL_PRICES in MARKETS[scenario.mechanism].lacks
         """Whether batteries react to unmatched orders; they do unless tariffs set their plans."""
         devices = {row: home.home for row, home in self._homes.items()}
