@@ -62,12 +62,12 @@ def test_a_generator_earns_less_where_more_generate(days: dict[tuple[int, bool],
 
 
 def test_neighbours_take_load_off_the_grid_at_its_peak(days: dict[tuple[int, bool], Day]) -> None:
-    """Source: 4.2, figure 9."""
+    """Batteries offer unsold energy again, and so cover every hour. Source: 4.2, figure 9."""
     alone, trading = (
         sum(per_home_kwh([days[7, with_market]], "grid_wh")[hour] for hour in PEAK_HOURS)
         for with_market in (False, True)
     )
-    assert trading < alone / 2
+    assert trading == 0 < alone
 
 
 @pytest.mark.parametrize("generators", [1, 7])

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.units import SECONDS_PER_HOUR, UWH_PER_WH
+from gridpact.operations.agents.controller import Mode
 from gridpact.simulation.agents.command_limits import steer_runs, steer_vehicles
 from gridpact.simulation.agents.delivery import Dispatcher
 from gridpact.simulation.agents.device_arrays import UNLIMITED, Chargers
@@ -92,6 +93,11 @@ class Fleet:
         dispatch = self.devices.dispatch(self.number, base_wh, unmatched_wh, firm_wh)
         flows = self._advance(slot, dispatch)
         is_outdated = self._find_outdated_plans(slot, dispatch)
+        if np.count_nonzero(unmatched_wh):
+            # Energy that a battery could not sell must be offered again while the price is high.
+            is_selling = self.devices.modes[self.number] == Mode.DISCHARGE
+            has_kept = dispatch.battery_wh > self.devices.battery_wh[self.number]
+            is_outdated |= is_selling & has_kept & (unmatched_wh > 0)
         self.number += 1
         is_over = self.number == len(self.slots)
         # After the last slot, all states must be ready for the next plans.
