@@ -58,7 +58,6 @@ def draw_street(seed, planning, settlement, has_pv):
 
 
 CASES = list(product(Planning, ("metered", "firm"), (False, True)))
-CASES.remove((Planning.SELF_CONSUMPTION, "firm", True))  # This battery stores unsold energy.
 
 
 @search

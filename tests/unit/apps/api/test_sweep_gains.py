@@ -56,8 +56,11 @@ WEATHER = """\
 tariff = { retail = 0.32, feed_in = 0.08, network_fee = 0.05 }
 weather = { file = "hours.csv", column = "degrees" }
 """
-FORESIGHT = STREET.replace(
-    'market = { settlement = "firm" }', 'agents = { planning = "optimised" }'
+# Under a flat tariff, a battery needs no forecast. A boiler that waits for the sun does.
+FORESIGHT = STREET.replace('market = { settlement = "firm" }', "").replace(
+    "battery_percent = 25",
+    'deferrable = [{ name = "boiler", energy_wh = 4000, power_w = 4000,'
+    ' from = "06:00", to = "20:00" }]',
 )
 FORESIGHT += "grid_charges = { capacity_per_kw_month = 4.0 }\n"
 SHARE = "population.pv_percent"
@@ -174,7 +177,11 @@ def test_undefined_figures_are_empty(street, gains):
 
 
 def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
-    gains = replace(gains, runs=gains.runs.with_columns(without_market_nano=0, at_tariffs_nano=0))
+    # Batteries that serve firm sales end emptier, so the runs have a warning of their own.
+    equal = gains.runs.with_columns(
+        without_market_nano=0, at_tariffs_nano=0, stored_left_wh="stored_left_without_market_wh"
+    )
+    gains = replace(gains, runs=equal)
     assert not gains.warning
     moved = gains.runs.with_columns(at_tariffs_nano=(pl.col("seed") - 2) * 10**9)
     assert "2 of 6" in replace(gains, runs=moved).warning

@@ -194,4 +194,5 @@ def test_nobody_foresees_a_trip():
     scenario = build_scenario({"vehicle": [car], "battery": battery, "planning": "optimised"})
     first, second = (simulate(replace(scenario, seed=seed))[1] for seed in (1, 2))
     assert first[:16] == second[:16]
-    assert first[16:21] != second[16:21]
+    # The battery supplies the car, so the trip may show at the meter only later.
+    assert first[16:] != second[16:]
