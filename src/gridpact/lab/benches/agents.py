@@ -18,7 +18,6 @@ from gridpact.core.model import Profiles, Scenario
 from gridpact.core.model.assets import Battery, Home, Planning, PlanPrices
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.simulation.agents import (
-    HomePlanner,
     LearnedForecast,
     LinearSolver,
     expected_prices,
@@ -26,6 +25,8 @@ from gridpact.simulation.agents import (
     quotes,
     seasonal_path,
 )
+from gridpact.simulation.agents.fleet import Fleet
+from gridpact.simulation.agents.planned_home import PlannedHome
 from gridpact.simulation.scenario import builtin_scenario, load_profiles, slot_prices
 
 HOMES = 40
@@ -99,26 +100,27 @@ def _time_quotes(scenario: Scenario, past: Profiles) -> dict[str, float | int]:
     return {"members": len(scenario.members), "orders": orders, "day_s": perf_counter() - started}
 
 
-def _planners(planning: Planning, past: Profiles, homes: int) -> list[HomePlanner]:
+def _planners(planning: Planning, past: Profiles, homes: int) -> list[PlannedHome]:
     solver = LinearSolver()
     return [
-        HomePlanner(
+        PlannedHome(
             Home(participant_id=f"home-{row}", planning=planning, battery=BATTERY),
-            past.slots[0],
+            past.row,
             solver,
+            limits=None,
         )
         for row in range(homes)
     ]
 
 
 def _plan_seconds(
-    planners: list[HomePlanner], past: Profiles, net_wh: list[list[int]], prices: PlanPrices
+    planners: list[PlannedHome], past: Profiles, net_wh: list[list[int]], prices: PlanPrices
 ) -> list[float]:
     slots, start_s = len(past.slots), past.slots[0].start_s
     seconds = []
     for planner, net in zip(planners, net_wh, strict=True):
         started = perf_counter()
-        planner.plan(start_s, slots, net, prices, (slots,))
+        planner.make_plan(start_s, net, prices, (slots,))
         seconds.append(perf_counter() - started)
     return seconds
 
@@ -131,16 +133,15 @@ def _time_day(
     slots = len(past.slots)
     reference = [REFERENCE_MICRO_PER_KWH + 100 * number for number in range(slots)]
     prices = expected_prices(tariffs, reference)
-    load = past.load_wh[:homes, past.history :].tolist()
-    sun = (past.pv_wh[:, past.history :].sum(axis=0) // 10).tolist()
-    net_wh = [[pv_wh - load_wh for pv_wh, load_wh in zip(sun, row, strict=True)] for row in load]
+    surplus_wh = (past.pv_wh.sum(axis=0) // 10 - past.load_wh[:homes])[:, past.history :]
+    net_wh = surplus_wh.tolist()
     planners = _planners(planning, past, homes)
     seconds = _plan_seconds(planners, past, net_wh, prices)
     started = perf_counter()
-    for planner, row in zip(planners, load, strict=True):
-        for slot, used, made in zip(past.slots, row, sun, strict=True):
-            planner.expected_net_wh(slot.start_s)
-            planner.deliver(slot.start_s, used, made)
+    fleet, zeros = Fleet(planners, past.slots), np.zeros(homes, np.int64)
+    for base_wh in surplus_wh.T:
+        fleet.anticipate_wh()
+        fleet.deliver(base_wh, unmatched_wh=zeros, firm_wh=zeros)
     figures: dict[str, float | int] = {
         "homes": homes,
         "slots": slots,
