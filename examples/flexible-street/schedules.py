@@ -70,14 +70,11 @@ class Street:
                     self.charges.append(Charge(row, energy_kwh, car.charge_w * parked_s / 3.6e6))
 
 
-def follow_timer(street, timer_hours=TIMER_HOURS):
-    """Preheat in the timer's hours, and let cars that arrive before them wait.
-
-    Without timer hours, a thermostat heats and every car charges on arrival.
-    """
+def follow_timer(street):
+    """Preheat in the timer's hours, and let cars that arrive before them wait."""
     devices_kwh, above_k = np.zeros_like(street.base_kwh), 0.0
     for slot, hour in enumerate(street.hour):
-        goal_k = street.band_k if hour in timer_hours else 0
+        goal_k = street.band_k if hour in TIMER_HOURS else 0
         kwh_per_k = street.capacity_kwh_per_k + street.loss_kwh_per_k[slot]
         left_kwh = above_k * street.capacity_kwh_per_k - street.demand_kwh[slot]
         wanted_kwh = (goal_k * kwh_per_k - left_kwh) / street.cop[slot]
@@ -85,7 +82,7 @@ def follow_timer(street, timer_hours=TIMER_HOURS):
         above_k = min(street.band_k, (left_kwh + used_kwh * street.cop[slot]) / kwh_per_k)
     for charge in street.charges:
         limit_kwh, arrival = charge.limit_kwh.copy(), np.argmax(charge.limit_kwh > 0)
-        waiting = max(0, min(timer_hours, default=0) - street.hour[arrival])
+        waiting = max(0, TIMER_HOURS[0] - street.hour[arrival])
         limit_kwh[: arrival + waiting] = 0
         charged_kwh = np.minimum(limit_kwh.cumsum(), charge.energy_kwh)
         devices_kwh[charge.home] += np.diff(charged_kwh, prepend=0)

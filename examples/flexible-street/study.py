@@ -46,7 +46,7 @@ def bill_schedule(scenario, devices_kwh):
 
 
 def run_planner(scenario, planning):
-    """Let every home plan by itself, from forecasts."""
+    """Let every home control its devices with one of gridpact's planning methods."""
     members = (replace(m, home=replace(m.home, planning=planning)) for m in scenario.members)
     study = run_study(replace(scenario, members=tuple(members)))
     if study.homes["missing_wh"].sum() or study.homes["cold_mkh"].sum():
@@ -79,7 +79,7 @@ def compare_controls(scenario):
     best_kwh, best_eur = optimise(street, has_market=True)
     best_alone_kwh, _ = optimise(street, has_market=False)
     figures = {
-        "none": summarize(bill_schedule(scenario, follow_timer(street, ()))),
+        "plain": summarize(run_planner(scenario, Planning.PLAIN)),
         "noon timer": summarize(bill_schedule(scenario, follow_timer(street))),
         "arbitrage": summarize(run_planner(scenario, Planning.ARBITRAGE)),
         "local_market": summarize(run_planner(scenario, Planning.LOCAL_MARKET)),
