@@ -7,7 +7,7 @@ import msgspec
 import pytest
 from tests.support.battery_street import SUNNY_DAY, found_sunny_street
 from tests.support.contract_days import instruct, list_accepted
-from tests.unit.apps.web.member.member_client import browse, switch_member
+from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.member.test_schedule import create_token
 
 from gridpact.apps.client.outlook import Outlook
@@ -16,6 +16,8 @@ from gridpact.community.membership.battery_plans import find_mode_plan
 from gridpact.community.office import Office
 from gridpact.core.model import Side
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.agents.battery import HomeBattery
+from gridpact.operations.agents.contract import find_instructions
 
 
 @pytest.fixture(scope="module")
@@ -70,3 +72,13 @@ def test_the_plan_obeys_the_other_instructions(street):
         assert any(slot.net_wh > 0 for slot in find_plan(street).slots.values()) == sells
     instruct(street.folder, "m1", "trade=false")
     assert find_plan(street) is None
+
+
+def test_the_form_stores_the_battery(street):
+    with browse(street.folder, "m2") as client:
+        form = read_form(client.get("/me/contracts"), "instructions")
+        entered = {"capacity_kwh": "8", "power_kw": "3", "allow_grid_charging": "on"}
+        client.post("/me/contracts", data=form | {f"battery-1-{k}": v for k, v in entered.items()})
+        assert 'id="battery-modes"' in client.get("/me/schedule").text
+    stored = find_instructions(Office.open(street.folder).view, "m2").battery
+    assert stored == HomeBattery(capacity_kwh=8, power_kw=3, allow_grid_charging=True)
