@@ -66,7 +66,6 @@ CASES = (
     Case(1_000, 1, planning="self_consumption"),
     Case(10_000, 1, planning="self_consumption"),
     Case(1_000, 1, planning="local_market"),
-    Case(10_000, 1, planning="local_market"),
 )
 
 
