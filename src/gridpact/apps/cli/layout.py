@@ -140,9 +140,7 @@ def _load(name: str, command: Command) -> Any:
     if isinstance(target, typer.Typer):
         parent.add_typer(target, name=name)
     else:
-        # `init --from meters/*.csv` is many words once the shell has expanded it.
-        settings = {"allow_extra_args": command is ROOT.visible["init"]}
-        parent.command(name, context_settings=settings)(target)
+        parent.command(name, context_settings=dict(command.parsing))(target)
     _use_classes(parent)
     return typer.main.get_group(parent).commands[name]
 

@@ -18,6 +18,8 @@ class Command(NamedTuple):
     """Its line in the list of commands, which must fit into 80 columns with the name."""
     former: str = ""
     """The top-level name that it had up to version 0.2, which remains as a hidden alias."""
+    parsing: Mapping[str, bool] = {}
+    """Settings of Click's context, for a command that takes words which it does not declare."""
 
     @property
     def path(self) -> str:
@@ -427,6 +429,34 @@ _VALIDATOR = Group(
     },
 )
 
+_PASSES_OPTIONS = {"allow_extra_args": True, "ignore_unknown_options": True}
+
+_SERVER = Group(
+    "Run communities and validators as services of this machine.",
+    {
+        "Communities": {
+            "add": Command(
+                "server:add", "Add a community, and print its setup link.", parsing=_PASSES_OPTIONS
+            ),
+            "list": Command("server:list_", "Show version, health, last copy and open questions."),
+            "run": Command(
+                "server:run",
+                "Run a command as a community's or a validator's user.",
+                parsing={"allow_interspersed_args": False},
+            ),
+            "remove": Command("server:remove", "Stop serving a community, and keep its data."),
+        },
+        "A partner's validator": {
+            "apply": Command(
+                "server:apply", "Create its keys and its application.", parsing=_PASSES_OPTIONS
+            ),
+            "join": Command(
+                "server:join", "Start it with the office's genesis file.", parsing=_PASSES_OPTIONS
+            ),
+        },
+    },
+)
+
 _LAB = Group(
     "Reproduce papers, run benchmarks, and test under faults.",
     {
@@ -482,6 +512,7 @@ _TOP = Group(
         "For treasurers and members: run an energy community": {
             "community": _COMMUNITY,
             "serve": Command("serve:serve", "Run the web app for the office and the members."),
+            "server": _SERVER,
             "meter": Command("meter:meter", "Read a smart meter, and send its signed readings."),
             "verify": Command(
                 "proofs.verify:verify", "Check the proof of an invoice or other record, offline."
@@ -489,7 +520,10 @@ _TOP = Group(
         },
         "For researchers: simulate markets": {
             "init": Command(
-                "simulation.init:init", "Write a scenario, on your meter files or on example data."
+                "simulation.init:init",
+                "Write a scenario, on your meter files or on example data.",
+                # `init --from meters/*.csv` is many words once the shell has expanded it.
+                parsing={"allow_extra_args": True},
             ),
             "validate": Command("simulation.run:validate", "Check a scenario and its data files."),
             "run": Command(

@@ -1,0 +1,1 @@
+"""Administration of the communities and validators on a server with systemd and Caddy."""
