@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.actions.backups.before_update import delete_update_backup
 from gridpact.community.database.connection import compact_database, write_database
 from gridpact.community.database.json_files import erase_archived_member
 from gridpact.community.database.manual_rows import delete_manual_rows
@@ -88,6 +89,7 @@ def forget(office: Office, name: str, key: SigningKey, today: date | None = None
     if removed is None and erasure_key(person.id) not in office.entries:
         office.write([Task(Kind.REQUEST_ERASURE, NameErasure(person.id), None, name)], key)
     delete_cache(ledger)  # also where validators erase their ledgers later
+    delete_update_backup(office.folder)
     erase_copies(office, person, people)
     erase_events(office.folder, person.id)
     erase_from_predecessors(office, person.id)

@@ -112,6 +112,12 @@ def write_database(folder: Path) -> Iterator[sqlite3.Connection]:
         archive_json_files(folder)
 
 
+def migrate_database(folder: Path) -> None:
+    """Store the current format in one transaction. The caller holds the folder's lock."""
+    with _explain_errors(folder):
+        _open_for_writing(folder).close()
+
+
 def compact_database(folder: Path) -> None:
     """Rewrite the database, since SQLite can leave copies of moved rows in a page's free space."""
     with _explain_errors(folder), closing(_open(folder, "BEGIN")) as db:
