@@ -131,3 +131,14 @@ def list_(as_json: Json = False) -> None:
         print_json({"communities": rows})
     else:
         typer.echo("\n".join(format_overview(rows)))
+
+
+def update() -> None:
+    """Back up, migrate and check each community, and start those that pass. The package runs it.
+
+    Example: `gridpact server update`
+    """
+    from gridpact.apps.server.communities import update_communities
+
+    for line in update_communities():
+        typer.echo(line)

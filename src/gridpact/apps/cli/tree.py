@@ -455,6 +455,7 @@ _SERVER = Group(
             ),
         },
     },
+    hidden={"update": Command("server:update", "Update all communities, for the package.")},
 )
 
 _LAB = Group(

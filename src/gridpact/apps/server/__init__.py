@@ -1,1 +1,4 @@
 """Administration of the communities and validators on a server with systemd and Caddy."""
+
+MANAGED = "_GRIDPACT_MANAGED"
+"""Environment variable that tells a founding command to leave the next steps to `server`."""

@@ -33,6 +33,7 @@ from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.node.engine.signature_worker import verify_signature
 
 PASSPHRASE = "GRIDPACT_PASSPHRASE"  # noqa: S105 (the name of a variable)
+CREDENTIAL = "gridpact-passphrase"
 """Environment variable that unlocks keys of processes without a terminal."""
 SEED_BYTES = 32
 SIGNATURE_BYTES = 64
@@ -182,12 +183,20 @@ def unlock_with(
 def find_passphrase(
     what: str, passphrase_file: Path | None, prompt: Callable[[str], str] | None
 ) -> bytes | None:
-    """Return the passphrase from a file, the environment or a prompt, or None without a source."""
+    """Return the passphrase from a file, the environment, systemd or a prompt, or else None."""
     if passphrase_file is not None:
         return _read_private(passphrase_file).removesuffix(b"\n").removesuffix(b"\r")
     if (from_environment := os.environ.get(PASSPHRASE)) is not None:
         return from_environment.encode()
+    if (credential := read_credential()) is not None:
+        return credential
     return None if prompt is None else prompt(f"Passphrase for {what}: ").encode()
+
+
+def read_credential() -> bytes | None:
+    """Return the passphrase that systemd has decrypted for this service, if there is one."""
+    folder = os.environ.get("CREDENTIALS_DIRECTORY")
+    return path.read_bytes() if folder and (path := Path(folder, CREDENTIAL)).is_file() else None
 
 
 def change_passphrase(

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import Annotated
 
 import typer
+
+from gridpact.apps.server import MANAGED
 
 
 def candidate(
@@ -46,6 +49,8 @@ def candidate(
     typer.echo(f"{output}: send it to the office, or to a validator of a running network")
     fingerprint = read_candidate(output).to_admission().compute_fingerprint()
     typer.echo(f"fingerprint, which the others compare before they approve: {fingerprint}")
+    if MANAGED in os.environ:
+        return
     typer.echo(
         f"with their genesis file, run `gridpact community join {folder} --genesis genesis.json`"
     )
@@ -91,4 +96,5 @@ def join(
         typer.echo(
             f"{folder}: not a founding validator; it takes part once a proposal has admitted it"
         )
-    typer.echo(f"{folder}: start it with `gridpact node {folder}`")
+    if MANAGED not in os.environ:
+        typer.echo(f"{folder}: start it with `gridpact node {folder}`")

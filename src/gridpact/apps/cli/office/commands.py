@@ -114,12 +114,19 @@ def key_for_pages(folder: Path, passphrase_file: Path | None) -> SigningKey | No
     Without the key, the office's pages are read-only.
     """
     from gridpact.community.office import KEY
-    from gridpact.node.signer.keyfile import PASSPHRASE, is_sealed
+    from gridpact.node.signer.keyfile import PASSPHRASE, is_sealed, read_credential
 
     office = open_office(folder)
     given = passphrase_file is not None or PASSPHRASE in os.environ
     if given or sys.stdin.isatty() or not is_sealed(folder / KEY):
         return open_key(office, passphrase_file)
+    if read_credential() is not None:
+        try:
+            return open_key(office, None)
+        except InputError as error:
+            # The office may have changed its passphrase, which must not take the site down.
+            typer.echo(f"! {error.problems[0]}")
+            typer.echo(f"Run `gridpact server add {folder.name} --store-passphrase`.")
     typer.echo("Without a passphrase the office's pages are read-only; give --passphrase-file.")
     typer.echo("The office can also sign in and enter the passphrase in the browser.")
     return None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import Annotated
 
@@ -16,6 +17,7 @@ from gridpact.apps.cli.office.commands import (
     ask_twice,
     print_recovery_code,
 )
+from gridpact.apps.server import MANAGED
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
 
@@ -141,6 +143,8 @@ def init(
         scheme = start_scheme(folder, allowances)
         for line in (*options.describe_market(genesis), *scheme, *validators, *nodes):
             typer.echo(line)
+    if MANAGED in os.environ:
+        return
     if rehearsal is None:
         choose = command_line("copy", folder, "--to", "ADDRESS")
         typer.echo(f"keep an encrypted copy on another disk or a WebDAV server: `{choose}`")

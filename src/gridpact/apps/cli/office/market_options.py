@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 from datetime import datetime
@@ -12,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.instructions import parse_value
+from gridpact.apps.server import MANAGED
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -323,6 +325,9 @@ def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> It
     node = node_command(folder, genesis)
     if consortium.candidates:
         yield f"chain {genesis_hash(genesis).hex()}"
+    if MANAGED in os.environ:
+        return
+    if consortium.candidates:
         yield f"send {folder / 'genesis.json'} to the partner validators"
         yield "each runs `gridpact community join FOLDER --genesis genesis.json`, then its node"
         if genesis.rehearsal is not None:

@@ -1,0 +1,98 @@
+"""The instances' sites in Caddy. The administrator's Caddyfile only gains a line to import them."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from gridpact.apps.server.services import call
+from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.core.files import read_text, write_atomically
+
+CADDYFILE = Path("/etc/caddy/Caddyfile")
+_IMPORT = "import gridpact-*.caddy"
+
+
+def normalize_url(url: str) -> str:
+    """Return an HTTPS address as browsers send it, or raise InputError."""
+    from gridpact.apps.web.server import Place
+
+    # The text goes into configuration files, so it may contain nothing but a host and a port.
+    match = re.fullmatch(r"https://(\w[\w.-]*)(?::([1-9][0-9]{0,4}))?/?", url.lower())
+    if match is None or int(match[2] or 0) >= 2**16:
+        text = f"{url!r} is not an HTTPS address; give one such as https://sonnfeld.example.org"
+        raise InputError([Problem("--url", text)])
+    Place(url=url).check()
+    port = "" if match[2] in {None, "443"} else f":{match[2]}"
+    return f"https://{match[1].encode('idna').decode()}{port}"
+
+
+def is_installed() -> bool:
+    """Return whether this server has Caddy, and not another proxy."""
+    return shutil.which("caddy") is not None and CADDYFILE.is_file()
+
+
+def _locate_site(name: str) -> Path:
+    return CADDYFILE.with_name(f"gridpact-{name}.caddy")
+
+
+def _write_site(path: Path, text: str) -> None:
+    write_atomically(path, text.encode())
+    path.chmod(0o644)  # Caddy's user must read it, whatever root's umask is.
+
+
+def _has_own_site(caddyfile: str, url: str, port: str) -> bool:
+    """Return whether the administrator has written the site into the Caddyfile by hand."""
+    words = set(re.split(r"[\s,]+", re.sub(r"#.*|https?://", "", caddyfile)))
+    upstreams = {f"{host}:{port}" for host in ("127.0.0.1", "localhost", "")}
+    return url.removeprefix("https://") in words and bool(upstreams & words)
+
+
+@contextmanager
+def provide_site(name: str, url: str, port: str) -> Iterator[None]:
+    """Write and check a site, and restore Caddy's files if the check or the block fails."""
+    site, caddyfile = _locate_site(name), read_text(CADDYFILE)
+    addition = "" if _IMPORT in map(str.strip, caddyfile.splitlines()) else f"\n{_IMPORT}\n"
+    if _has_own_site(caddyfile, url, port):
+        site.unlink(missing_ok=True)
+        yield
+        return
+    with ExitStack() as undo:
+        if site.exists():
+            undo.callback(_write_site, site, read_text(site))
+        else:
+            undo.callback(site.unlink, missing_ok=True)
+        heading = "# `gridpact server add` rewrites this file."
+        _write_site(site, f"{heading}\n{url} {{\n\treverse_proxy 127.0.0.1:{port}\n}}\n")
+        _check(caddyfile + addition, url)
+        yield
+        # Appending keeps the file's content, owner and mode, and a link to it.
+        with CADDYFILE.open("a", encoding="utf-8") as file:
+            file.write(addition)
+        undo.pop_all()
+
+
+def _check(caddyfile: str, url: str) -> None:
+    trial = CADDYFILE.with_name(".gridpact-trial")  # Imports are relative to the file.
+    write_atomically(trial, caddyfile.encode(), 0o600)
+    try:
+        call("caddy", "adapt", "--adapter", "caddyfile", "--config", trial)
+    except GridpactError as error:
+        reason = str(error).splitlines()[-1].replace(trial.name, CADDYFILE.name)
+        text = f"cannot take {url}; correct the file, or choose another address: {reason}"
+        raise InputError([Problem(str(CADDYFILE), text)]) from error
+    finally:
+        trial.unlink()
+
+
+def remove_site(name: str) -> bool:
+    """Delete an instance's site, and return whether it had one."""
+    if not (site := _locate_site(name)).exists():
+        return False
+    site.unlink()
+    if is_installed():
+        call("systemctl", "try-reload-or-restart", "caddy")
+    return True
