@@ -22,11 +22,10 @@ from gridpact.community.actions.backups.folders import back_up, check_records
 from gridpact.community.actions.backups.records import is_kept
 from gridpact.community.database.connection import migrate_database
 from gridpact.community.database.versions import DATABASE
-from gridpact.community.folder_lock import LOCK
 from gridpact.community.office import KEY, LEDGER, Office, is_moving
 from gridpact.community.payments.balances import dues
 from gridpact.core.errors import GridpactError, StoreError
-from gridpact.core.files import sync_folder, take_lock, temporary_folder
+from gridpact.core.files import LOCK, sync_folder, take_lock, temporary_folder
 from gridpact.core.version import __version__
 from gridpact.node import signer
 from gridpact.node.membership.layout import SIGNER

@@ -23,6 +23,7 @@ from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Site
 from gridpact.community.actions.backups import schedule as schedules
+from gridpact.community.actions.backups.before_update import expire_update_backup
 from gridpact.community.actions.backups.schedule import Schedule
 from gridpact.community.actions.backups.target_copier import follow_target
 from gridpact.community.demo_guard import is_demo
@@ -74,6 +75,7 @@ def run_due_backup(site: Site) -> None:
     """Make the scheduled backup if it is due. A failure appears on the office's to-do list."""
     folder = site.folder.path
     try:
+        expire_update_backup(folder, site.now_s())
         schedule = schedules.read_schedule(folder)
         if schedule and schedules.is_backup_due(folder, schedule, now := _read_time(site)):
             schedules.run_backup(folder, schedule, now)
