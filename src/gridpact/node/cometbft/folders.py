@@ -25,6 +25,7 @@ from gridpact.node.membership.known_seats import read_known_seats, write_known_s
 from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
 from gridpact.node.membership.settings import NODE, PORT_MAX, check_addresses, is_host
 from gridpact.node.p2p import Member, make_identity, write_key
+from gridpact.node.p2p.listen_host import choose_listen_host
 from gridpact.node.replica.newcomers import check_seat
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.folder import bind_key, make_key
@@ -72,7 +73,7 @@ class NodeSettings(msgspec.Struct, frozen=True):
     addresses: dict[str, str] = {}
     """`HOST:PORT` of validators that have moved since they got their seat, by name."""
     listen_host: str = ""
-    """Host to listen on if it is not `host`, as behind NAT."""
+    """Host to listen on; empty means `host`, or all addresses behind NAT."""
     listen_port: _Port = 0
     """Port to listen on if it is not `link_port`; CometBFT's port moves with it."""
 
@@ -83,9 +84,15 @@ class NodeSettings(msgspec.Struct, frozen=True):
     @property
     def listening(self) -> Peer:
         """This validator with the addresses on which it listens."""
-        host, port = self.listen_host or self.host, self.listen_port or self.link_port
-        node_port = self.node_port and self.node_port + port - self.link_port
-        return Peer(self.name, host, port, self.certificate, node_port=node_port)
+        host = self.listen_host or choose_listen_host(self.host)
+        port = self.listen_port or self.link_port
+        return Peer(self.name, host, port, self.certificate, node_port=self.listen_node_port)
+
+    @property
+    def listen_node_port(self) -> int:
+        """The port on which CometBFT listens for its peers; 0 in older folders."""
+        port = self.listen_port or self.link_port
+        return self.node_port and self.node_port + port - self.link_port
 
 
 def write_homes(
@@ -200,7 +207,7 @@ def read_settings(home: Path) -> NodeSettings:
     texts = list(check_addresses(settings.addresses))
     if settings.listen_host and not is_host(settings.listen_host):
         texts.append(f"listen_host {settings.listen_host!r} is not a host name or an IP address")
-    if settings.node_port and not 0 < (port := settings.listening.node_port) <= PORT_MAX:
+    if settings.node_port and not 0 < (port := settings.listen_node_port) <= PORT_MAX:
         texts.append(f"listen_port would move CometBFT to the invalid port {port}; choose another")
     if texts:
         raise InputError([Problem(str(path), text) for text in texts])

@@ -13,6 +13,7 @@ from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically
 from gridpact.node.p2p import Member
+from gridpact.node.p2p.listen_host import choose_listen_host
 
 NODE = "node.json"
 PUBLIC_KEY_BYTES = 32
@@ -51,7 +52,7 @@ class ReplicaSettings(msgspec.Struct, frozen=True):
     trace: bool
     """Whether all events are recorded in a file, for replay in the simulator."""
     listen_host: str = ""
-    """Host to listen on; empty means the advertised host."""
+    """Host to listen on; empty means the advertised host, or all addresses behind NAT."""
     listen_port: int = 0
     """Port to listen on; 0 means the advertised port."""
     metrics_port: int = 0
@@ -87,7 +88,7 @@ class ReplicaSettings(msgspec.Struct, frozen=True):
     def listening(self) -> ReplicaMember:
         """This validator with its listen address."""
         own = self.own
-        host, port = self.listen_host or own.host, self.listen_port or own.port
+        host, port = self.listen_host or choose_listen_host(own.host), self.listen_port or own.port
         return msgspec.structs.replace(own, host=host, port=port)
 
     @property

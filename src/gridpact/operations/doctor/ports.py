@@ -72,7 +72,7 @@ def check_listeners(validator: ValidatorFacts, *, is_running: bool) -> Iterator[
         error = _try_binding(endpoint)
         if error is not None and error.errno != errno.EADDRINUSE:
             message = f"{address} cannot be used here: {describe_failure(error)}."
-            remedy = "Give an address of this machine in node.json; behind NAT, as listen_host."
+            remedy = "Give an address of this machine in node.json."
             yield Finding("own-address", "error", message, remedy)
         elif error is not None and not is_running:
             remedy = f"Stop that program; `ss -ltnp sport = {endpoint.port}` names it."
