@@ -24,6 +24,7 @@ from gridpact.core.text.translation import (
     select_browser_variant,
 )
 from gridpact.core.units import MICRO_PER_CENT, WH_PER_KWH
+from gridpact.core.version import __version__
 
 MACROS = ("ui", "forms", "charts")
 """Files in `templates/components`, whose macros every template can call under the file's name."""
@@ -62,6 +63,7 @@ def build_environment(words: Words) -> Environment:
         "translator": translator,
         "languages": LANGUAGES,
         "asset": asset_address,
+        "gridpact_version": __version__,
         "theme_colour": THEME_COLOUR,
         "price_unit": get_price_unit(words.currency),
     }
