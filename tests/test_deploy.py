@@ -12,8 +12,11 @@ from typer.main import get_group
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.output import EXIT_BAD_INPUT
+from gridpact.apps.server.instance import Instance
+from gridpact.apps.server.update_marks import FAILED
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.server import Place
+from gridpact.node.signer.keyfile import CREDENTIAL
 
 DEPLOY = Path(__file__).parent.parent / "deploy"
 
@@ -33,19 +36,21 @@ def test_the_server_takes_the_options_of_an_example(name, tmp_path):
     assert set(re.findall(r"127\.0\.0\.1:(\d+)", text)) <= {str(place.port)}
 
 
-def test_each_instance_of_the_template_has_its_own_user_folder_and_port():
-    text = re.sub(r"\\\n", "", (DEPLOY / "gridpact@.service").read_text("utf-8"))
+@pytest.mark.parametrize("name", ["gridpact@.service", "gridpact-node@.service"])
+def test_a_template_uses_what_the_server_commands_create(name):
+    instance = Instance("werk")
+    text = re.sub(r"\\\n", "", (DEPLOY / name).read_text("utf-8")).replace("%i", instance.name)
     unit = dict(re.findall(r"(?m)^(\w+)=(.*)", text))
-    sites = (DEPLOY / "Caddyfile.several").read_text("utf-8")
-    ports = dict(re.findall(r"(\S+) \{\s+reverse_proxy 127\.0\.0\.1:(\d+)", sites))
-    assert len(set(ports.values())) == len(ports) > 1
-    for host, port in ports.items():
-        line = Template(unit["ExecStart"]).substitute(URL=f"https://{host}", PORT=port)
-        given = get_group(app).commands["serve"].make_context("serve", line.split()[2:]).params
-        Place(given["host"], given["port"], given["url"], tuple(given["proxy"])).check()
-        # The setup creates the folder beside its final place, so its parent must be writable.
-        assert Path(given["what"]).parent == Path("/var/lib", unit["StateDirectory"])
-    assert "%i" in unit["User"]
+    line = Template(unit["ExecStart"]).substitute(URL="https://werk.example.org", PORT=8421)
+    _, command, folder, *options = line.split()
+    get_group(app).commands[command].make_context(command, [folder, *options])
+    assert Path(folder) == instance.folder
+    # The setup creates the folder beside its final place, so its parent must be writable.
+    assert Path("/var/lib", unit["StateDirectory"]) == instance.folder.parent
+    assert unit["User"] == instance.user
+    assert Path(unit["EnvironmentFile"]) == instance.settings_file
+    assert unit["LoadCredentialEncrypted"] == f"{CREDENTIAL}:{instance.credential.name}"
+    assert f"ConditionPathExists=!{folder}{FAILED}" in text
 
 
 def test_nginx_lets_the_office_send_its_files():
@@ -53,7 +58,7 @@ def test_nginx_lets_the_office_send_its_files():
     assert f"client_max_body_size {REQUEST_BYTES_MAX // 2**20}m;" in text
 
 
-@pytest.mark.parametrize("name", ["gridpact.service", "gridpact@.service"])
+@pytest.mark.parametrize("name", sorted(path.name for path in DEPLOY.glob("*.service")))
 def test_systemd_does_not_repeat_a_start_with_wrong_settings(name):
     text = (DEPLOY / name).read_text("utf-8")
     assert f"\nRestartPreventExitStatus={EXIT_BAD_INPUT}\n" in text

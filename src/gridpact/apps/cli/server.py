@@ -74,7 +74,9 @@ def apply(
 def join(
     command: typer.Context,
     name: Annotated[str, typer.Argument(help="Name that you gave to `server apply`.")],
-    genesis: Annotated[Path, typer.Option(help="Genesis file from the office.")],
+    genesis: Annotated[
+        Path, typer.Option(exists=True, dir_okay=False, help="Genesis file from the office.")
+    ],
 ) -> None:
     """Start a partner's validator as a service, and print the chain hash to compare.
 

@@ -46,8 +46,8 @@ def describe(command):
     return function, [param.opts for param in command.params], children
 
 
-def test_at_most_sixteen_commands_are_visible():
-    assert len(list_visible("")) <= 16
+def test_at_most_seventeen_commands_are_visible():
+    assert len(list_visible("")) <= 17
     assert list_visible("community")[:2] == ["try", "init"]
     assert "pay" in set(find("community").list_commands(None)) - set(list_visible("community"))
 

@@ -1,0 +1,130 @@
+"""Settings, sites, passphrases and arguments of the server commands, without systemd."""
+
+from __future__ import annotations
+
+import os
+import socket
+from pathlib import Path
+
+import pytest
+
+from gridpact.apps.server import caddy, instance
+from gridpact.apps.server.communities import add_community
+from gridpact.apps.server.instance import Instance, choose_port, list_instances
+from gridpact.apps.server.passphrases import replace_credential
+from gridpact.apps.server.users import copy_argument
+from gridpact.apps.server.worker import try_passphrase
+from gridpact.community.office import KEY
+from gridpact.core.errors import InputError
+from gridpact.node.signer.keyfile import CREDENTIAL, PASSPHRASE, find_passphrase, new_key
+
+OWN_SITES = "# Mine\nblog.localhost {\n\treverse_proxy 127.0.0.1:8000\n}"
+
+
+@pytest.fixture
+def werk(tmp_path, monkeypatch):
+    """A founded instance in a temporary root, with an administrator's Caddyfile."""
+    monkeypatch.setattr(instance, "ROOT", tmp_path)
+    monkeypatch.setattr(instance, "require_root", lambda: None)
+    monkeypatch.setattr(caddy, "CADDYFILE", tmp_path / "etc/Caddyfile")
+    monkeypatch.setenv("PATH", str(tmp_path))  # No test may reach this machine's services or users.
+    caddy.CADDYFILE.parent.mkdir()
+    caddy.CADDYFILE.write_text(OWN_SITES)
+    werk = Instance("werk")
+    (werk.folder / "ledger").mkdir(parents=True)
+    werk.write_settings({"URL": "https://werk.localhost", "PORT": "8421"})
+    return werk
+
+
+def read_files(root):
+    return {path: path.is_file() and path.read_bytes() for path in root.rglob("*")}
+
+
+@pytest.mark.parametrize(
+    ("name", "url", "options", "where"),
+    [
+        ("../a", "https://a.localhost", [], "NAME"),
+        ("a" * 24, "https://a.localhost", [], "NAME"),
+        ("a", "", [], "--url"),
+        ("a", "http://a.localhost", [], "--url"),
+        ("a", "https://a.localhost {\n", [], "--url"),
+        ("a", "https://a..localhost", [], "--url"),
+        ("a", "https://a.localhost:70000", [], "--url"),
+        ("a", "https://WERK.localhost:443/", [], "--url"),
+        ("werk", "", ["--market", "auction"], "--market"),
+    ],
+)
+def test_bad_input_changes_nothing(werk, tmp_path, name, url, options, where):
+    before = read_files(tmp_path)
+    with pytest.raises(InputError) as caught:
+        list(add_community(name, url, options, None, lambda _: b""))
+    assert caught.value.problems[0].where == where
+    assert read_files(tmp_path) == before
+
+
+def test_a_removed_instance_keeps_its_port(werk):
+    with socket.create_server(("127.0.0.1", 0)) as busy:
+        first = busy.getsockname()[1]
+        ports = range(first, first + 100)
+        werk.write_settings({"PORT": str(first + 1)})
+        werk.settings_file.rename(werk.removed_file)
+        assert list_instances() == []
+        assert int(choose_port(Instance("other"), "PORT", ports)) > first + 1
+        assert int(choose_port(werk, "PORT", ports)) == first + 1
+
+
+def test_only_a_validator_gets_the_node_service(werk):
+    assert werk.list_units() == [werk.web_unit]
+    (werk.folder / "node.json").touch()
+    assert werk.list_units() == [werk.node_unit, werk.web_unit]
+    werk.write_settings({"URL": None})
+    assert werk.list_units() == [werk.node_unit]
+
+
+def test_the_caddyfile_only_gains_one_import(werk, monkeypatch):
+    monkeypatch.setattr(caddy, "call", lambda *_: "")
+    for name, port in (("a", "8422"), ("b", "8423"), ("blog", "8000")):
+        with caddy.provide_site(name, f"https://{name}.localhost", port):
+            pass
+    directive, pattern = caddy.CADDYFILE.read_text().removeprefix(OWN_SITES).split()
+    sites = {path.stem for path in caddy.CADDYFILE.parent.glob(pattern)}
+    assert (directive, sites) == ("import", {"gridpact-a", "gridpact-b"})
+
+
+@pytest.mark.parametrize("name", ["werk", "new"])
+def test_a_failed_check_restores_the_sites(werk, tmp_path, name):
+    caddy.CADDYFILE.with_name("gridpact-werk.caddy").write_text("werk.localhost {\n}")
+    before = read_files(tmp_path)
+    with pytest.raises(InputError), caddy.provide_site(name, "https://blog.localhost", "8421"):
+        pass
+    assert read_files(tmp_path) == before
+
+
+def test_a_credential_replaces_the_plain_passphrase_and_no_other_line(werk):
+    werk.settings_file.write_text(f'# Mine\n{PASSPHRASE}=secret\nPORT="8500"\n')
+    replace_credential(werk, b"encrypted")
+    assert werk.settings_file.read_text() == '# Mine\nPORT="8500"\n'
+    assert werk.read_settings() == {"PORT": "8500"}
+    assert werk.credential.stat().st_mode & 0o077 == 0
+
+
+def test_a_service_opens_its_key_with_the_credential(tmp_path, monkeypatch):
+    new_key(tmp_path / KEY, b"secret")
+    monkeypatch.delenv(PASSPHRASE, raising=False)
+    monkeypatch.setenv("CREDENTIALS_DIRECTORY", str(tmp_path))
+    assert find_passphrase("", None, None) is None
+    (tmp_path / CREDENTIAL).write_bytes(b"secret")
+    assert not try_passphrase(tmp_path, find_passphrase("", None, None))
+    assert try_passphrase(tmp_path, b"wrong")
+
+
+def test_a_command_gets_copies_of_the_administrators_files_only(werk, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    own, target = werk.home / "own.csv", tmp_path / "copies"
+    for path in (own, Path("status"), Path("coop.candidate")):
+        path.write_text("content")
+    for word in (str(own), "status", "missing.csv", "x." * 300):
+        assert copy_argument(word, werk.home, target, os.getuid()) == word
+    word = copy_argument("--admit=coop.candidate", werk.home, target, os.getuid())
+    assert word == f"--admit={target}/coop.candidate"
+    assert (target / "coop.candidate").read_text() == "content"
