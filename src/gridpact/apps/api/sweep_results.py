@@ -23,6 +23,7 @@ from gridpact.apps.api.sweep_warnings import (
 )
 from gridpact.core.files import write_atomically
 from gridpact.core.output_files import replace_output
+from gridpact.simulation.comparison.final_energy import describe_final_energy
 from gridpact.simulation.comparison.metrics import UNEQUAL_TERMS
 from gridpact.simulation.comparison.statistics import (
     ALL_MEMBERS,
@@ -77,6 +78,7 @@ class SweepGains:
             *list_setting_warnings(self.runs, self.fields, self.currency),
             describe_violations(self.runs),
             self._describe_baselines(),
+            describe_final_energy(self.runs, self.fields),
             describe_changed_readings(self.runs, self.currency),
             self._describe_unmet_needs(),
             self._describe_missing_bands(),

@@ -56,9 +56,10 @@ def describe_changed_readings(runs: pl.DataFrame, currency: str) -> str:
         return ""
     return (
         f"In {len(gains_nano):,} of {len(runs):,} runs, up to "
-        f"{money_with_code(max(gains_nano), currency)} of all members' gain comes from changed "
-        "meter readings, such as those of a battery that stores unsold energy, and not from the "
-        "market's prices. Compare at_tariffs_nano with without_market_nano in the table of runs."
+        f"{money_with_code(max(gains_nano), currency)} of all members' gain comes from homes "
+        "running their devices differently with the market, which is the purpose of planners such "
+        "as local_market. That part is at_tariffs_nano minus without_market_nano in the table of "
+        "runs."
     )
 
 

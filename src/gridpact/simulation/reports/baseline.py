@@ -6,6 +6,7 @@ from bisect import bisect_left, bisect_right
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
+from gridpact.core.model.assets import Planning
 from gridpact.core.text.amounts import counted, energy_text, money_with_code, real_text
 from gridpact.simulation.reports.export.columns import HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
@@ -135,6 +136,12 @@ def summarize_baseline(result: RunResult) -> dict[str, int]:
 def collect_baseline_facts(result: RunResult) -> dict[str, str]:
     """Return by label the figures that explain the gains beyond the bills; empty if none do."""
     figures, facts = summarize_baseline(result), {}
+    homes = (member.home for member in result.scenario.members if member.home)
+    if result.scenario.mechanism == "sharing" and any(h.planning != Planning.PLAIN for h in homes):
+        facts["Foresight"] = (
+            "homes plan with perfect foresight, with and without sharing, so their costs can be "
+            "lower than with the forecasts that order books use"
+        )
     if charges := describe_grid_charges(result):
         facts["Grid charges"] = charges
     if figures["spilled_wh"] or figures["spilled_without_market_wh"]:

@@ -26,6 +26,10 @@ MEAN_OUTDOOR_MAX_C = 30
 """Highest plausible mean temperature of a study of heating. In Fahrenheit, it is light frost."""
 FACTOR_AS_PERCENT = 5
 """Factors of a price series from this one up are probably tax rates in percent."""
+FACTOR_AS_RATE = 0.3
+"""Factors of a retail series below this one are probably tax rates without the leading 1."""
+REGIONAL_FEE_SHARE = 1 / 10
+"""Share of the highest plausible price that the regional fee stays below: 0.30 EUR."""
 AMOUNT_MIN_MICRO = 10_000
 """Smallest plausible deposit or credit limit: a hundredth of the currency."""
 SMALL_PRICE_SHARE = 1 / 3
@@ -51,6 +55,7 @@ def list_implausible_values(scenario: Scenario) -> list[str]:
     reasons.update(_check_prices(scenario))
     reasons.update(_check_carbon(scenario))
     reasons.update(_check_members(scenario))
+    reasons.update(_check_areas(scenario))
     reasons.update(_check_allocation(scenario))
     return [f"{key}{IMPLAUSIBLE}{reason}" for key, reason in reasons.items()]
 
@@ -73,11 +78,19 @@ def _check_prices(scenario: Scenario) -> Iterator[tuple[str, str]]:
         elif series.factor >= FACTOR_AS_PERCENT:
             remedy = f"to add {series.factor:g} %, write {1 + series.factor / 100:g}"
             yield f"{series.key}.factor", f"it multiplies prices by {series.factor:g}; {remedy}"
+        # A small share of the spot price is plausible for feed-in and fees.
+        elif series.price == "retail" and 0 < series.factor < FACTOR_AS_RATE:
+            remedy = f"to add {100 * series.factor:g} %, write {1 + series.factor:g}"
+            yield f"{series.key}.factor", f"it multiplies prices by {series.factor:g}; {remedy}"
     premiums = (m.home.peak_premium_micro_per_kwh for m in scenario.members if m.home)
-    premium = max(premiums, default=0) / MICRO_PER_CURRENCY
-    if premium > highest * SMALL_PRICE_SHARE:
-        remedy = f"if you mean {premium:g} cents, write {premium / 100:g}"
-        yield "agents.peak_premium", f"{premium:g} {currency} per kWh; {remedy}"
+    regional = scenario.grid_charges.regional_micro_per_kwh if scenario.grid_charges else 0
+    for key, micro_per_kwh, share in (
+        ("agents.peak_premium", max(premiums, default=0), SMALL_PRICE_SHARE),
+        ("grid_charges.regional", regional, REGIONAL_FEE_SHARE),
+    ):
+        if (price := micro_per_kwh / MICRO_PER_CURRENCY) > highest * share:
+            remedy = f"if you mean {price:g} cents, write {price / 100:g}"
+            yield key, f"{price:g} {currency} per kWh; {remedy}"
 
 
 def _check_carbon(scenario: Scenario) -> Iterator[tuple[str, str]]:
@@ -114,6 +127,16 @@ def _check_members(scenario: Scenario) -> Iterator[tuple[str, str]]:
             yield f"{key}.to", f"{member.to_day} is before the run starts on {first}, {effect}"
         if member.from_day and member.from_day > last:
             yield f"{key}.from", f"{member.from_day} is after the run ends on {last}, {effect}"
+
+
+def _check_areas(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yield the key of each area that differs from an earlier one only in case, with the reason."""
+    spellings: dict[str, str] = {}
+    for member in scenario.members:
+        area = member.preference.area
+        if area != (first := spellings.setdefault(area.casefold(), area)):
+            reason = f'"{area}" and "{first}" count as two areas; if you mean one, spell them alike'
+            yield f"participant[{member.participant_id}].area", reason
 
 
 def _check_allocation(scenario: Scenario) -> Iterator[tuple[str, str]]:

@@ -108,6 +108,10 @@ def _read_table(
     factor = Fraction(str(table.real("factor", 0, FACTOR_MAX, default=1.0)))
     markup_micro_per_kwh = _read_markup(table, currency, is_required=price == "retail")
     day = table.day("first_day", FIRST_DATE, LAST_DATE) if table.has("first_day") else first_day
+    # `has` alone would list the key among the allowed ones.
+    if "vat" in table.unknown() and table.has("vat"):
+        remedy = "for 19 % VAT, write factor = 1.19 and include VAT in markup"
+        table.problem("vat", f"is not a known key; {remedy}")
     table.finish()
     has_valid_keys = table.is_valid
     if not has_valid_keys:

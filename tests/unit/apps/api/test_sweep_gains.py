@@ -179,7 +179,7 @@ def test_undefined_figures_are_empty(street, gains):
 def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
     # Batteries that serve firm sales end emptier, so the runs have a warning of their own.
     equal = gains.runs.with_columns(
-        without_market_nano=0, at_tariffs_nano=0, stored_left_wh="stored_left_without_market_wh"
+        without_market_nano=0, at_tariffs_nano=0, stored_left_wh=0, stored_left_without_market_wh=0
     )
     gains = replace(gains, runs=equal)
     assert not gains.warning
@@ -190,6 +190,14 @@ def test_gains_from_unmet_needs_are_flagged(gains, tmp_path):
     emptier = gains.runs.with_columns(stored_left_wh=0, stored_left_without_market_wh=1000)
     assert "6 of 6" in replace(gains, runs=emptier).warning
     assert colder.warning in colder.write_page(tmp_path).read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("column", ["unfinished_wh", "stored_left_wh"])
+def test_final_energy_is_compared_between_settings_and_not_between_seeds(gains, column):
+    for wh_per_percent in (0, 1, 446):
+        energy_wh = pl.col("seed") * 5000 + pl.col(SHARE) * wh_per_percent
+        warning = replace(gains, runs=gains.runs.with_columns(energy_wh.alias(column))).warning
+        assert (f"({column})" in warning) == ("22.3" in warning) == (wh_per_percent == 446)
 
 
 def test_a_resumed_sweep_has_the_same_tables(street, gains, tmp_path):

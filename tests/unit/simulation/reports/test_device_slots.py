@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import date
 from pathlib import Path
 from typing import Any
@@ -12,10 +13,14 @@ import pytest
 from tests.unit.simulation.scenario.test_generated_homes import build
 
 import gridpact
+from gridpact.core.text.amounts import energy_text
+from gridpact.simulation.reports.baseline import collect_baseline_facts
 from gridpact.simulation.reports.erasure import file_names, write_without
 from gridpact.simulation.reports.member import devices
+from gridpact.simulation.reports.member.bill import own_supplier
 from gridpact.simulation.reports.member.page import MemberPages
 from gridpact.simulation.reports.member.panels import Band, TimeAxis, draw_panel
+from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.scenario import load_scenario
 from gridpact.simulation.study.run import run_study
@@ -33,6 +38,7 @@ def build_street(**keys: Any) -> dict[str, Any]:
 def test_rows_balance_and_add_up_to_the_totals_of_homes(market: str) -> None:
     result = gridpact.run(build_street(market={"mechanism": market}), engine="memory")
     table = result.device_slots
+    assert ("Foresight" in collect_baseline_facts(result.result)) == (market == "sharing")
     assert result.grid_slots.is_empty()
     assert len(table) == len(result.homes) * len(result.slots) > 0
     used_w = table.select(*DEVICES, "load_w", "spilled_w", "metered_net_w").sum_horizontal()
@@ -75,6 +81,18 @@ def test_only_homes_have_charts_and_long_runs_have_daily_steps(
         monkeypatch.setattr(devices, "SLOTS_DRAWN_MAX", limit)
         drawn = [name for name in pages.participants if f'"0 0 {steps} 240"' in pages.page(name)]
         assert drawn == result.homes["participant"].to_list() != pages.participants
+
+
+def test_a_page_states_unfinished_energy_and_keeps_grid_charges_apart() -> None:
+    result = gridpact.run(build_street(), engine="memory").result
+    home = replace(result.homes[0], unfinished_wh=22_300)
+    charts = devices.DeviceCharts(replace(result, homes=(home,)), result.home_series)
+    assert energy_text(22_300) in charts.render(home.participant_id)
+    free = accounts_of(result)[0]
+    charged = replace(free, capacity_nano=-(10**9), total_nano=free.total_nano - 10**9)
+    before, after = (own_supplier(account, "EUR", 2).split("</b>") for account in (free, charged))
+    assert before[0] == after[0]
+    assert "1.00" in after[1]
 
 
 def test_a_band_is_drawn_to_scale_and_leaves_gaps() -> None:

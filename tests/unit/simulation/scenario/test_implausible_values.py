@@ -45,6 +45,7 @@ def test_an_import_limit_may_be_zero_but_not_a_few_watts(power_w, keys):
         ("c", 1.19, []),
         ("f", 1.19, ["weather.column"]),
         ("c", 119, ["tariff.retail_series"]),
+        ("c", 0.19, ["tariff.retail_series.factor"]),
         ("c", 19, ["tariff.retail_series.factor"]),
     ],
 )
@@ -95,6 +96,25 @@ def test_a_membership_outside_the_run_gives_a_warning(key, day, count):
     scenario = build_scenario({})
     member = replace(scenario.members[0], **{f"{key}_day": date(2016, 1, day)})
     assert list_keys(replace(scenario, members=(member,))) == [f"participant[home-0].{key}"] * count
+
+
+@pytest.mark.parametrize(
+    ("area", "fee", "keys"),
+    [
+        ("south", 0.02, []),
+        ("south", 2, ["grid_charges.regional"]),
+        ("North", 0.02, ["participant[home-1].area"]),
+    ],
+)
+def test_regional_fees_in_cents_and_areas_in_two_spellings(area, fee, keys):
+    scenario = build_scenario({"area": "north"}, {"area": area}, grid_charges={"regional": fee})
+    assert list_keys(scenario) == keys
+
+
+def test_the_key_vat_points_to_factor():
+    tariff = {"feed_in": 0.08, "network_fee": 0, "retail_series": PRICES | {"vat": 19}}
+    with pytest.raises(InputError, match=r"vat.*factor = 1\.19"):
+        build_scenario({}, tariff=tariff)
 
 
 def test_a_population_from_simbench_is_told_why_it_cannot_join_later():

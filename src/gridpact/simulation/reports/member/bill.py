@@ -112,12 +112,16 @@ def own_supplier(account: Account, currency: str, digits: int) -> Html:
     """State the amount due for a member whose own supplier bills the grid energy."""
     if not (account.grid_import_nano or account.grid_export_nano):
         return Html()
-    rest_nano = without_grid_nano(account, digits)
+    shown = as_shown(account, digits)
+    charges_nano = -shown.location_fees_nano - shown.capacity_nano
+    rest_nano = without_grid_nano(account, digits) - charges_nano
+    charges = f"{money_fixed(charges_nano, digits)}{NO_BREAK}{currency}"
     return tag(
         "p",
         f"If you have your own supplier, you {'pay' if rest_nano >= 0 else 'get'} ",
         tag("b", money_fixed(abs(rest_nano), digits), NO_BREAK, currency),
         " here and settle the grid energy with that supplier.",
+        f" The grid operator bills the grid charges of {charges}." if charges_nano else "",
     )
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.text.amounts import energy_text
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import date_text, zone_of
 from gridpact.core.units import SECONDS_PER_HOUR, WH_PER_KWH
@@ -41,7 +42,12 @@ DEVICES = {
     "battery": "Battery",
 }
 """Labels in stacking order, with the steadiest devices next to the axis."""
-MODES = {mode: mode.name.title() for mode in Mode} | {Mode.FOLLOW: "Follow the meter"}
+MODES = {
+    Mode.FOLLOW: "Follow the meter",
+    Mode.HOLD: "Hold",
+    Mode.CHARGE: "Charge",
+    Mode.DISCHARGE: "Feed in before charging",  # The battery may also charge, or be empty.
+}
 
 
 class DeviceCharts:
@@ -51,6 +57,7 @@ class DeviceCharts:
         self._reader, zone = DeviceReader(result, series), zone_of(result.scenario.time_zone)
         self._starts = [datetime.fromtimestamp(slot.slot.start_s, zone) for slot in result.slots]
         self._days = np.array([start.toordinal() for start in self._starts])
+        self._unfinished_wh = {home.participant_id: home.unfinished_wh for home in result.homes}
 
     def render(self, participant: str) -> Html:
         """Render a member's section; empty if it has no devices."""
@@ -67,6 +74,12 @@ class DeviceCharts:
             note += " Bands reach from each day's lowest value to its highest."
         if home.vehicles:
             note += " A car's state of charge is shown while it is at home."
+        if unfinished_wh := self._unfinished_wh.get(participant):
+            owners = "car and any other devices" if home.vehicles else "devices"
+            note += (
+                f" At the end, your {owners} still need {energy_text(unfinished_wh)}, which is "
+                "not on this bill."
+            )
         parts = [self._draw(home, columns, midnights if by_day else None)]
         if 1 < len(midnights) < len(slots):
             energy = values["metered_net_w"] * self._reader.lengths_s[slots]
