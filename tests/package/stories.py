@@ -1,0 +1,289 @@
+"""The Debian package in dist, on booted machines without the internet: `make try-package`.
+
+A machine's journal stays in NAME/changes/root/journal.log, in pytest's temporary folder.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import ssl
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import httpx
+import pytest
+from playwright.sync_api import sync_playwright
+from tests.package.machines import Machine, create_bridge, wait_until
+from tests.released import recordings
+from tests.released.community import read_october
+from tests.services import test_walkthrough as walkthrough
+from tests.support.community_folder import BEN
+from tests.support.keyboard_user import KeyboardUser
+from tests.support.waiting import HANG_S
+
+from gridpact.community.actions.backups.before_update import locate_update_backup
+from gridpact.core.version import __version__
+
+ROOT = Path(__file__).parents[2]
+RELEASE = ROOT / "tests/released/42ac1a97"  # 0.3.2
+INSTALL = "apt-get install --quiet --yes --reinstall ./gridpact.deb"
+SECRET = {"GRIDPACT_PASSPHRASE": walkthrough.PASSPHRASE}
+CADDY_ROOT = "/var/lib/caddy/.local/share/caddy/pki/authorities/local/root.crt"
+PARTNERS = ("werk", "town", "bank")
+PRINT_TRADES = """
+import json, pathlib, sys
+from gridpact.operations.view import read_ledger
+with read_ledger(pathlib.Path(sys.argv[1])) as view:
+    print(json.dumps({key: wh for key in view.keys("slot/") if (wh := view.value(key).traded_wh)}))
+"""
+
+Boot = Callable[[str, list[Path]], Machine]
+
+
+@pytest.fixture(scope="module")
+def fresh(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    """Return the layers of a server with the package's file, and Caddy's own certificates."""
+    create_bridge()
+    debian, layer = Path(os.environ["DEBIAN_ROOT"]), tmp_path_factory.mktemp("fresh")
+    for folder in ("root", "etc/caddy"):
+        (layer / folder).mkdir(parents=True)
+    (layer / "root").chmod(0o700)
+    (package,) = ROOT.glob("dist/*.deb")
+    shutil.copy(package, layer / "root/gridpact.deb")
+    (layer / "etc/caddy/Caddyfile").write_text("{\n\tlocal_certs\n\tskip_install_trust\n}\n")
+    hosts = [f"10.0.0.{n} {name}.test\n" for n, name in enumerate(("sonnfeld", *PARTNERS), 1)]
+    (layer / "etc/hosts").write_text("".join(["127.0.0.1 localhost\n", *hosts]))
+    return [layer, debian]
+
+
+@pytest.fixture(scope="module")
+def installed(fresh: list[Path], tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    """Install the package once, and return the layers of that server."""
+    machine = Machine(tmp_path_factory.mktemp("installed"), fresh)
+    try:
+        machine.boot()
+        machine.run(INSTALL)
+    finally:
+        machine.power_off()
+    (machine.folder / "changes/etc/machine-id").write_text("")  # Each copy then gets its own.
+    return [machine.folder / "changes", *fresh]
+
+
+@pytest.fixture
+def boot(tmp_path: Path) -> Iterator[Boot]:
+    numbers = iter(range(1, 254))
+
+    def boot_next(name: str, layers: list[Path]) -> Machine:
+        machine = Machine(tmp_path / name, layers, next(numbers))
+        stack.callback(machine.power_off)
+        machine.boot()
+        return machine
+
+    with ExitStack() as stack:
+        yield boot_next
+
+
+@pytest.fixture
+def office(tmp_path: Path) -> Iterator[KeyboardUser]:
+    with sync_playwright() as driver:
+        browser = driver.chromium.launch(
+            executable_path=shutil.which("chromium-headless-shell"),
+            args=["--host-resolver-rules=MAP *.test 10.0.0.1", "--no-proxy-server"],
+        )
+        # `wait_for_site` checks the certificates.
+        page = browser.new_page(locale="en-US", ignore_https_errors=True)
+        page.set_default_timeout(HANG_S * 1000)
+        yield KeyboardUser(page, tmp_path / "office")
+        page.screenshot(path=tmp_path / "last-page.png", full_page=True)
+        browser.close()
+
+
+def wait_for_site(machine: Machine, name: str) -> None:
+    """Wait until a web app responds through Caddy, with a valid certificate for its name."""
+    host = f"{name}.test"
+    options = {"headers": {"Host": host}, "extensions": {"sni_hostname": host}}
+
+    def responds() -> bool:
+        try:
+            trust = ssl.create_default_context(cafile=machine.locate(CADDY_ROOT))
+            with httpx.Client(verify=trust, trust_env=False) as client:
+                response = client.get(f"https://{machine.address}/", **options)
+        except (OSError, httpx.TransportError):
+            return False
+        return response.status_code < 500
+
+    wait_until(responds, 1)
+
+
+def hash_files(machine: Machine, folder: str) -> str:
+    return machine.run(f"cd {folder}; find -type f -exec sha256sum {{}} + | sort | sha256sum")
+
+
+def test_a_community_is_set_up_and_bills_after_a_restart(
+    installed: list[Path], boot: Boot, office: KeyboardUser, tmp_path: Path
+) -> None:
+    server = boot("server", installed)
+    server.run("install -d -m 1777 /media/backup/sonnfeld")
+    output = server.run("gridpact server add sonnfeld --url https://sonnfeld.test")
+    server.run("gridpact server add bergdorf --url https://bergdorf.test")
+    wait_for_site(server, "sonnfeld")
+    (link,) = re.findall(r"https://sonnfeld\.test/\S+", output)
+    walkthrough.create_community(office, link, Path("/media/backup/sonnfeld"))
+    walkthrough.add_members_by_table(office, tmp_path)
+    admit_ben(office, tmp_path)
+    walkthrough.finish_setup_with_readings(office, tmp_path)
+    server.run("gridpact server add sonnfeld --store-passphrase", **SECRET)
+    search = 'grep -rlF "$GRIDPACT_PASSPHRASE" /etc /var/lib/gridpact-* /var/log'
+    assert server.try_run(search, **SECRET).returncode == 1
+
+    server.restart()
+    wait_for_site(server, "sonnfeld")
+    wait_for_site(server, "bergdorf")
+    office.page.reload()
+    walkthrough.bill_may(office)  # A locked server could not sign the invoices.
+
+    for user in ("sonnfeld", "bergdorf"):
+        for owner in ("sonnfeld", "bergdorf"):
+            listing = server.try_run(f"runuser -u gridpact-{user} ls /var/lib/gridpact-{owner}")
+            assert (listing.returncode == 0) == (user == owner)
+    communities = server.list_communities()
+    assert communities["sonnfeld"]["health"] == "ok"
+    assert communities["sonnfeld"]["last_copy"]
+    assert communities["bergdorf"]["health"] == "not-set-up"
+
+    documents = hash_files(server, "/var/lib/gridpact-sonnfeld/sonnfeld/documents")
+    server.run("apt-get purge --quiet --yes gridpact")
+    assert not server.locate("/usr/lib/gridpact").exists()
+    assert not server.is_active("gridpact@sonnfeld")
+    assert hash_files(server, "/var/lib/gridpact-sonnfeld/sonnfeld/documents") == documents
+    server.run(INSTALL)
+    wait_for_site(server, "sonnfeld")
+    walkthrough.bill_june_with_a_correction(office, tmp_path)
+
+
+def admit_ben(office: KeyboardUser, folder: Path) -> None:
+    table = walkthrough.write_table(
+        folder / "ben.csv",
+        "name;street;postcode;town;metering point;direction",
+        f"Ben Huber;Lindenweg 2;4020;Linz;{BEN};consumption",
+    )
+    office.press("Upload table", "Add or change many members")
+    office.attach("Member table", table)
+    office.press("Show preview", "This is a preview")
+    office.press("Import the table", "Ben Huber")
+    office.press("Back to the setup", "The community has 3 members")
+
+
+def place_released_folder(server: Machine, name: str, recording: str, port: int) -> str:
+    """Lay a community out as the manual of 0.3.2 describes, and return its folder."""
+    user, home = f"gridpact-{name}", f"/var/lib/gridpact-{name}"
+    recordings.copy_private(RELEASE / recording / "sonnfeld", server.locate(f"{home}/{name}"))
+    server.run(
+        f"useradd --system {user}; chown -R {user}: {home}; mkdir -p /etc/gridpact\n"
+        f"printf 'URL=https://{name}.test\\nPORT={port}\\n' >/etc/gridpact/{name}.env\n"
+        f"printf '{name}.test {{\\nreverse_proxy 127.0.0.1:{port}\\n}}\\n' >>/etc/caddy/Caddyfile\n"
+        f"systemctl reload caddy; systemctl enable gridpact@{name}"
+    )
+    return f"{home}/{name}"
+
+
+def test_an_update_migrates_released_folders_and_leaves_a_damaged_one(
+    installed: list[Path], boot: Boot
+) -> None:
+    server = boot("server", installed)
+    server.run("gridpact server add running --url https://running.test")
+    show_process = "systemctl show --property MainPID gridpact@running"
+    process = server.run(show_process)
+    damaged = place_released_folder(server, "bergdorf", "community", 8431)
+    intact = place_released_folder(server, "sonnfeld", "contracts", 8432)
+    server.run(f"truncate --size 10000 {damaged}/office.sqlite")
+    before = hash_files(server, damaged)
+
+    server.run(INSTALL)
+    assert server.run(show_process) != process
+    wait_for_site(server, "running")
+    wait_for_site(server, "sonnfeld")
+    communities = server.list_communities()
+    assert communities["sonnfeld"]["version"] == __version__
+    assert communities["bergdorf"]["health"] == "update-failed"
+    assert "office.sqlite" in communities["bergdorf"]["problems"][0]
+    backup = locate_update_backup(Path(intact)) / __version__
+    assert server.locate(f"{backup}/office.sqlite").exists()
+
+    server.restart()
+    wait_for_site(server, "sonnfeld")
+    assert not server.is_active("gridpact@bergdorf")
+    assert hash_files(server, damaged) == before
+
+    shutil.copy(RELEASE / "contracts/october.csv", server.locate("october.csv"))
+    server.run(
+        "gridpact server run sonnfeld community import sonnfeld october.csv\n"
+        "gridpact server run sonnfeld community close sonnfeld 2024-10",
+        GRIDPACT_PASSPHRASE=recordings.PASSPHRASE,
+    )
+    expected = json.loads((RELEASE / "contracts/expected.json").read_bytes())["october"]
+    # The other invoice depends on an offer that had to be accepted in October.
+    assert read_october(server.locate(intact).parent)["2024-m2-0003"] == expected["2024-m2-0003"]
+
+    shutil.copy(RELEASE / "community/sonnfeld/office.sqlite", server.locate(damaged))
+    server.run("gridpact server add bergdorf")
+    wait_for_site(server, "bergdorf")
+
+
+def read_trades(machine: Machine) -> dict[str, int]:
+    """Return the traded energy in Wh by slot, from a validator's own ledger."""
+    name = machine.folder.name
+    python = f"runuser -u gridpact-{name} -- /usr/lib/gridpact/bin/python -I"
+    ledger = f"/var/lib/gridpact-{name}/{name}/ledger"
+    return json.loads(machine.run(f'{python} -c "$CODE" {ledger}', CODE=PRINT_TRADES))
+
+
+def test_four_machines_found_a_consortium_and_trade(installed: list[Path], boot: Boot) -> None:
+    """With the installation, the founding takes three commands of a partner, two of the office."""
+    server = boot("sonnfeld", installed)
+    partners = {name: boot(name, installed) for name in PARTNERS}
+    fingerprints = []
+    for name, partner in partners.items():
+        output = partner.run(f"gridpact server apply {name} --host {name}.test")
+        fingerprints.append(re.search(r"fingerprint.*: (.+)", output)[1])
+        shutil.copy(partner.locate(f"{name}.candidate"), server.locate("."))
+    founding = server.run(
+        "gridpact server add sonnfeld --url https://sonnfeld.test --store-passphrase "
+        "--name Sonnfeld --market auction --slot-minutes 60 --term gate=1h --start 2024-06-11 "
+        "--rehearsal 600 " + " ".join(f"--validator {name}.candidate" for name in partners),
+        **SECRET,
+    )
+    assert all(fingerprint in founding for fingerprint in fingerprints)
+    for name, partner in partners.items():
+        shutil.copy(server.locate("sonnfeld.genesis.json"), partner.locate("."))
+        output = partner.run(f"gridpact server join {name} --genesis sonnfeld.genesis.json")
+        assert re.search(r"[0-9a-f]{64}", output)[0] in founding
+
+    wait_for_site(server, "sonnfeld")
+    walkthrough.write_table(
+        server.locate("members.csv"),
+        "Name,metering point,direction,plant kW",
+        "Ada,load_ada,consumption,",
+        "Cleo,pv_cleo,generation,6",
+    )
+    server.run(
+        "gridpact server run sonnfeld community members sonnfeld members.csv\n"
+        "gridpact init village\n"
+        "gridpact server run sonnfeld community import sonnfeld village/homes.csv",
+        **SECRET,
+    )
+    # The agents order only if the node gets the stored passphrase after a restart.
+    server.restart()
+    partners["bank"].restart()
+    earlier = read_trades(partners["werk"])
+    wait_until(lambda: read_trades(server).keys() - earlier.keys(), 10)
+    trades = read_trades(server).items()
+    wait_until(
+        lambda: all(read_trades(partner).items() >= trades for partner in partners.values()), 2
+    )
+    server.run("gridpact server list")
+    partners["bank"].run("gridpact server list")
