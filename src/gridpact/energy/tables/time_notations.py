@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING
@@ -27,6 +28,7 @@ TIME_OF_DAY = r"(?P<hour>\d\d?)[:.](?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]0{
 _CLOCK_START = r"(?:T|,? +)[0-9][0-9]?[:.][0-9][0-9]"
 _SPAN_END = "[ \u00a0](?:[-\u2013]|to|bis)[ \u00a0].*"
 """The second half of a label that gives both ends of its interval."""
+_RANGE_OR_OFFSET = re.compile(r",? +(\d\d?):(\d\d)(?::00)? ?-(\d\d):(\d\d)", re.ASCII)
 _WEEKDAY = (
     "(?i:(?:mon|tues|wednes|thurs|fri|satur|sun)day|mon|tue|wed|thu|fri|sat|sun"
     "|(?:mon|diens|donners|frei|sams|sonn)tag|mittwoch|mo|di|mi|do|fr|sa|so"
@@ -84,6 +86,24 @@ def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
     return parts["date"], parts["rest"]
 
 
+def _drop_range_ends(clocks: pl.Series) -> pl.Series:
+    """Reduce times such as 03:00-04:00 to their start, if they are ranges and not UTC offsets.
+
+    One cell cannot tell, but the end of a range moves with its start, while an offset stays.
+    """
+    lengths_s: Counter[int] = Counter()
+    for match in filter(None, map(_RANGE_OR_OFFSET.fullmatch, clocks.unique().drop_nulls())):
+        hour, minute, end_hour, end_minute = map(int, match.groups())
+        length_s = (end_hour - hour) * SECONDS_PER_HOUR + (end_minute - minute) * 60
+        lengths_s[length_s % SECONDS_PER_DAY] += 1
+    for length_s, count in lengths_s.items():
+        # An offset moves once when the clocks change: 01:00-04:00, then 02:00-05:00.
+        count_min = 2 if length_s <= SECONDS_PER_HOUR else 3
+        if count >= count_min and 2 * count > lengths_s.total():
+            return clocks.str.replace(r" ?-\d\d:\d\d$", "")
+    return clocks
+
+
 def expand_year(text: str) -> int:
     """Read a year of two or four digits."""
     return int(text) if len(text) == 4 else 2000 + int(text)
@@ -108,7 +128,7 @@ class LabelParser:
 
         dates, rests = split_labels(labels)
         wall_s, date_offsets_s = self._parse_parts(dates, "")
-        clock_s, offsets_s = self._parse_parts(rests, _ANY_DATE)
+        clock_s, offsets_s = self._parse_parts(_drop_range_ends(rests), _ANY_DATE)
         is_valid = (wall_s != NOT_A_TIME) & (clock_s != NOT_A_TIME)
         # An offset may follow a date only if no time does.
         is_valid &= (date_offsets_s == NO_OFFSET) | (rests == "").to_numpy()

@@ -31,6 +31,17 @@ def test_a_unit_in_the_header_outranks_a_column_of_letters(tmp_path, name):
     assert data.series[0].flags[:2].tolist() == [Flag.SUBSTITUTE, Flag.MEASURED]
 
 
+@pytest.mark.parametrize("hours", [range(3, 5), range(12), range(24)])
+def test_the_end_of_a_range_is_no_utc_offset(tmp_path, hours):
+    columns = {
+        "Datum": ["13.06.2024"] * len(hours),
+        "Uhrzeit": [f"{hour:02}:00-{(hour + 1) % 24:02}:00" for hour in hours],
+        "Bezug [Wh]": [HOME[hour] for hour in hours],
+    }
+    (series,) = read(write(tmp_path, columns)).series
+    assert series.energy_wh.tolist() == [HOME[hour] if hour in hours else 0 for hour in range(24)]
+
+
 def test_a_row_of_units_applies_column_by_column(tmp_path):
     columns = {
         "Datum und Uhrzeit": ["[dd.MM.yyyy HH:mm]", *times()],
