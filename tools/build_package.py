@@ -85,7 +85,7 @@ def write_source(source: Path, installer: list[str]) -> None:
     (debian / "copyright").write_text("\n".join(lines), "utf-8")
     (maintainer,) = re.findall(r"Maintainer: (.*)", (debian / "control").read_text("utf-8"))
     (debian / "changelog").write_text(
-        f"gridpact ({version}) unstable; urgency=medium\n\n  * See CHANGELOG.md.gz.\n\n"
+        f"gridpact ({version}) unstable; urgency=medium\n\n  * Build of gridpact.\n\n"
         f" -- {maintainer}  {formatdate(get_reproducible_timestamp())}\n",
         "utf-8",
     )
