@@ -80,11 +80,6 @@ def _update(folder: Path) -> None:
             backup = _rehearse(folder, trial, scratch / "backup")
         except GridpactError as error:
             raise GridpactError(str(error).replace(str(trial), str(folder))) from error
-        except OSError as error:
-            raise GridpactError(
-                f"{folder} cannot be copied: {error.strerror}. An update needs access to all its "
-                "files, and free space of twice its size."
-            ) from error
         if backup is None:
             return
         # A repeated update must not replace the backup that the former version can open.
@@ -96,7 +91,15 @@ def _update(folder: Path) -> None:
 
 def _copy_files(folder: Path, trial: Path) -> None:
     """Copy the files of a backup as they are, with the journals that a crash has left."""
-    for name in _list_files(folder, ""):
+    names = list(_list_files(folder, ""))
+    # The copy, its backup and the migration's journal must not fill a disk that others share.
+    needed = 3 * sum((folder / name).stat().st_size for name in names)
+    if (free := shutil.disk_usage(folder.parent).free) < needed:
+        raise StoreError(
+            f"The update needs {needed / 1e6:.1f} MB in {folder.parent}, but only "
+            f"{free / 1e6:.1f} MB are free. Free some space."
+        )
+    for name in names:
         (trial / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(folder / name, trial / name)
 

@@ -11,6 +11,7 @@ import pytest
 from tests.support.community_folder import ADA, BEN, FIRST, TABLE, day_file, join
 
 from gridpact import Community
+from gridpact.community.actions.backups.before_update import locate_update_backup
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.members import EraseMember
 from gridpact.community.database.json_files import ARCHIVE, MEMBERS
@@ -40,7 +41,9 @@ def test_no_bytes_of_an_erased_member_stay_in_the_database_or_the_archive(office
         join(office, f"{HEAD}Ben Kern;{BEN};Verbrauch;;Kernweg 9;{iban};10.01.2026;Hof Kern\n")
     people = read_people(office.folder)
     write_list(office.folder / ARCHIVE / MEMBERS, people)
+    (backup := locate_update_backup(office.folder) / "0.4.0").mkdir(parents=True)
     forget(office, "3", unlock(office.folder / KEY))
+    assert not backup.exists()
     for path in (office.folder / DATABASE, office.folder / ARCHIVE / MEMBERS):
         data = path.read_bytes().decode("latin-1")
         assert "Ada Moser" in data
