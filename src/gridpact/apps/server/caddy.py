@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from gridpact.apps.server.services import call
 from gridpact.core.errors import GridpactError, InputError, Problem
@@ -65,9 +67,14 @@ def provide_site(name: str, url: str, port: str) -> Iterator[None]:
             undo.callback(_write_site, site, read_text(site))
         else:
             undo.callback(site.unlink, missing_ok=True)
+        site.unlink(missing_ok=True)
+        # Caddy would merge `example.org` with `https://example.org`, and one would hide the other.
+        if _has_address(_adapt(caddyfile + addition, url), url):
+            text = f"{url} is a site in {CADDYFILE} already; delete it there, or choose another"
+            raise InputError([Problem("--url", text)])
         heading = "# `gridpact server add` rewrites this file."
         _write_site(site, f"{heading}\n{url} {{\n\treverse_proxy 127.0.0.1:{port}\n}}\n")
-        _check(caddyfile + addition, url)
+        _adapt(caddyfile + addition, url)
         yield
         # Appending keeps the file's content, owner and mode, and a link to it.
         with CADDYFILE.open("a", encoding="utf-8") as file:
@@ -75,17 +82,30 @@ def provide_site(name: str, url: str, port: str) -> Iterator[None]:
         undo.pop_all()
 
 
-def _check(caddyfile: str, url: str) -> None:
+def _adapt(caddyfile: str, url: str) -> str:
+    """Return a Caddyfile as JSON, or raise InputError if Caddy rejects it."""
     trial = CADDYFILE.with_name(".gridpact-trial")  # Imports are relative to the file.
     write_atomically(trial, caddyfile.encode(), 0o600)
     try:
-        call("caddy", "adapt", "--adapter", "caddyfile", "--config", trial)
+        return call("caddy", "adapt", "--adapter", "caddyfile", "--config", trial)
     except GridpactError as error:
         reason = str(error).splitlines()[-1].replace(trial.name, CADDYFILE.name)
         text = f"cannot take {url}; correct the file, or choose another address: {reason}"
         raise InputError([Problem(str(CADDYFILE), text)]) from error
     finally:
         trial.unlink()
+
+
+def _has_address(config: str, url: str) -> bool:
+    """Return whether Caddy's JSON configuration serves an address."""
+    address = urlsplit(url)
+    return any(
+        address.hostname in matcher.get("host", ())
+        for server in json.loads(config).get("apps", {}).get("http", {}).get("servers", {}).values()
+        if any(listener.endswith(f":{address.port or 443}") for listener in server["listen"])
+        for route in server.get("routes", ())
+        for matcher in route.get("match", ())
+    )
 
 
 def remove_site(name: str) -> bool:

@@ -64,12 +64,12 @@ def add_community(
     if "PEER_PORT" in settings:
         yield f"Open TCP port {settings['PEER_PORT']} for the other validators."
         yield from export_genesis(instance)
-    _stop_and_update(instance)
-    start_services(instance, instance.list_units())
     if url and caddy.is_installed():
         call("systemctl", "reload-or-restart", "caddy")
     elif url:
         yield f"! Caddy is not installed. Let your proxy pass {url} to port {settings['PORT']}."
+    _stop_and_update(instance)
+    start_services(instance, instance.list_units())
     yield from _describe_start(instance, url)
 
 

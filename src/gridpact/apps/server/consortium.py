@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from gridpact.apps.server import MANAGED
 from gridpact.apps.server.instance import Instance, choose_port, parse_instance, require_instance
 from gridpact.apps.server.services import require_units, start_services
-from gridpact.apps.server.users import export_file, provide_user, run_gridpact
+from gridpact.apps.server.users import export_file, provide_user, run_gridpact, run_task
 
 _PEER_PORTS = range(7101, 7301, 2)  # CometBFT also takes the next port.
 
@@ -64,6 +64,7 @@ def apply_for_seat(name: str, host: str, options: Sequence[str]) -> Iterator[str
         defaults = ["--name", name, "--host", host, "--port", port, "--output", file]
         _run_step(instance, "candidate", [*defaults, *options])
         instance.write_settings({"PEER_PORT": port})
+    run_task(instance, "update")  # records the version for the list
     export_file(instance, "candidate.json", Path(file))
     yield f"Open TCP port {port} for the other validators. With the office's genesis file, run:"
     yield f"  gridpact server join {name} --genesis FILE"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import socket
 from pathlib import Path
@@ -34,6 +35,11 @@ def werk(tmp_path, monkeypatch):
     (werk.folder / "ledger").mkdir(parents=True)
     werk.write_settings({"URL": "https://werk.localhost", "PORT": "8421"})
     return werk
+
+
+def build_config(*hosts):
+    server = {"listen": [":443"], "routes": [{"match": [{"host": [host]}]} for host in hosts]}
+    return json.dumps({"apps": {"http": {"servers": {"srv0": server}}}})
 
 
 def read_files(root):
@@ -82,7 +88,7 @@ def test_only_a_validator_gets_the_node_service(werk):
 
 
 def test_the_caddyfile_only_gains_one_import(werk, monkeypatch):
-    monkeypatch.setattr(caddy, "call", lambda *_: "")
+    monkeypatch.setattr(caddy, "call", lambda *_: build_config("blog.localhost"))
     for name, port in (("a", "8422"), ("b", "8423"), ("blog", "8000")):
         with caddy.provide_site(name, f"https://{name}.localhost", port):
             pass
@@ -92,7 +98,8 @@ def test_the_caddyfile_only_gains_one_import(werk, monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["werk", "new"])
-def test_a_failed_check_restores_the_sites(werk, tmp_path, name):
+def test_the_address_of_another_site_is_rejected(werk, tmp_path, monkeypatch, name):
+    monkeypatch.setattr(caddy, "call", lambda *_: build_config("blog.localhost"))
     caddy.CADDYFILE.with_name("gridpact-werk.caddy").write_text("werk.localhost {\n}")
     before = read_files(tmp_path)
     with pytest.raises(InputError), caddy.provide_site(name, "https://blog.localhost", "8421"):

@@ -311,9 +311,7 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
         for partner in consortium.candidates:
             fingerprint = partner.to_admission().compute_fingerprint()
             yield f"  {partner.name} at {partner.host}:{partner.port}, fingerprint {fingerprint}"
-        yield (
-            "ask each validator's operator for the fingerprint that `community candidate` printed"
-        )
+        yield "ask each validator's operator for the fingerprint of its candidate file"
 
 
 def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> Iterator[str]:
