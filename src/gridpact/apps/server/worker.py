@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import msgspec
@@ -27,7 +28,7 @@ def try_passphrase(folder: Path, passphrase: bytes) -> str:
 
 def main(task: str, folder: Path) -> None:
     """Print a task's result as JSON on the last line."""
-    tasks = {
+    tasks: dict[str, Callable[[], object]] = {
         "inspect": lambda: inspect_folder(folder),
         "update": lambda: update_folder(folder),
         "unlock": lambda: try_passphrase(folder, sys.stdin.buffer.read()),
