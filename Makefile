@@ -26,7 +26,7 @@ SHIPPED := .venv/shipped
 DEBIAN_ROOT ?= .venv/debian
 # Options of dpkg-deb for a package that is only tried. A release uses xz, which takes minutes.
 COMPRESSION ?= -Zzstd -z1
-.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface findings pictures translations cometbft ethereum constraints package try-package release try-release clean
+.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface findings pictures translations cometbft ethereum constraints try-oldest package try-package release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -101,6 +101,9 @@ ethereum: $(ETHEREUM)/.made ## an Ethereum virtual machine for `gridpact lab stu
 constraints: .venv/.made  ## pin the newest versions that pyproject.toml allows
 	$(INSTALL) uv
 	$(BIN)/uv pip compile pyproject.toml --group check --group oracle --group release --quiet --output-file constraints.txt
+try-oldest: .venv/.made   ## bill a month and run a study with the lowest versions that pyproject.toml allows
+	test -x $(BIN)/uv || $(INSTALL) uv
+	$(BIN)/python tools/try_oldest.py
 package: .venv/.made      ## the Debian package in dist, from the work tree; needs debhelper
 	$(LOCKED) hatchling
 	COMPRESSION="$(COMPRESSION)" $(BIN)/python tools/build_package.py $(LOCKED)
