@@ -21,7 +21,7 @@ from tests.package.machines import Machine, create_bridge, wait_until
 from tests.released import recordings
 from tests.released.community import read_october
 from tests.services import test_walkthrough as walkthrough
-from tests.support.community_folder import BEN
+from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.keyboard_user import KeyboardUser
 from tests.support.waiting import HANG_S
 
@@ -30,7 +30,7 @@ from gridpact.core.version import __version__
 
 ROOT = Path(__file__).parents[2]
 RELEASE = ROOT / "tests/released/42ac1a97"  # 0.3.2
-INSTALL = "apt-get install --quiet --yes --reinstall ./gridpact.deb"
+INSTALL = "apt-get install -qq -o Dpkg::Use-Pty=0 --reinstall ./gridpact.deb"
 SECRET = {"GRIDPACT_PASSPHRASE": walkthrough.PASSPHRASE}
 CADDY_ROOT = "/var/lib/caddy/.local/share/caddy/pki/authorities/local/root.crt"
 PARTNERS = ("werk", "town", "bank")
@@ -133,8 +133,7 @@ def test_a_community_is_set_up_and_bills_after_a_restart(
     wait_for_site(server, "sonnfeld")
     (link,) = re.findall(r"https://sonnfeld\.test/\S+", output)
     walkthrough.create_community(office, link, Path("/media/backup/sonnfeld"))
-    walkthrough.add_members_by_table(office, tmp_path)
-    admit_ben(office, tmp_path)
+    add_members(office, tmp_path)
     walkthrough.finish_setup_with_readings(office, tmp_path)
     server.run("gridpact server add sonnfeld --store-passphrase", **SECRET)
     search = 'grep -rlF "$GRIDPACT_PASSPHRASE" /etc /var/lib/gridpact-* /var/log'
@@ -165,11 +164,13 @@ def test_a_community_is_set_up_and_bills_after_a_restart(
     walkthrough.bill_june_with_a_correction(office, tmp_path)
 
 
-def admit_ben(office: KeyboardUser, folder: Path) -> None:
+def add_members(office: KeyboardUser, folder: Path) -> None:
     table = walkthrough.write_table(
-        folder / "ben.csv",
-        "name;street;postcode;town;metering point;direction",
-        f"Ben Huber;Lindenweg 2;4020;Linz;{BEN};consumption",
+        folder / "members.csv",
+        "name;street;postcode;town;metering point;direction;plant (kW)",
+        f"Ada Moser;Lindenweg 4;4020;Linz;{ADA};consumption;",
+        f"Sun Farm;Feldweg 1;4020;Linz;{SUN};generation;10",
+        f"Ben Huber;Lindenweg 2;4020;Linz;{BEN};consumption;",
     )
     office.press("Upload table", "Add or change many members")
     office.attach("Member table", table)
