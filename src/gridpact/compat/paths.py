@@ -10,6 +10,7 @@ MOVED = {
     "agents.learning": "simulation.agents.gradient_boosting",
     "agents.linear": "simulation.agents.lp_planner",
     "agents.quoting": "operations.agents.quoting",
+    "agents.storage": "operations.agents.storage",
     "allowances": "ledger.allowances",
     "allowances.closing": "ledger.allowances.cycle_close",
     "allowances.holding": "ledger.allowances.transfers",
