@@ -62,9 +62,8 @@ def extend_battery_history(
     if _HISTORY.select(folder, query, member_id, slot_start_s):
         return
     row = member_id, report.at_s, report.charge_permille
-    oldest_s = report.at_s - HISTORY_DAYS * SECONDS_PER_DAY
+    expire_battery_reports(folder, report.at_s)
     with _HISTORY.write(folder) as db:
-        db.execute("DELETE FROM history WHERE at_s < ?", (oldest_s,))
         db.execute("REPLACE INTO history VALUES (?, ?, ?)", row)
 
 
@@ -74,6 +73,16 @@ def save_battery_report(folder: Path, member_id: str, report: BatteryReport) -> 
     with _TABLE.write(folder) as db:
         db.execute("DELETE FROM reports WHERE at_s < ?", (report.at_s - REPORT_AGE_MAX_S,))
         db.execute("REPLACE INTO reports VALUES (?, ?, ?)", row)
+
+
+def expire_battery_reports(folder: Path, now_s: int) -> None:
+    """Delete the reports that no forecast uses, also when no battery reports any more."""
+    oldest_s = now_s - HISTORY_DAYS * SECONDS_PER_DAY
+    for table in (_TABLE, _HISTORY):
+        rows = f"FROM {table.name} WHERE at_s < ?"
+        if table.select(folder, f"SELECT 1 {rows} LIMIT 1", oldest_s):
+            with table.write(folder) as db:
+                db.execute(f"DELETE {rows}", (oldest_s,))
 
 
 def erase_battery_report(folder: Path, member_id: str) -> None:

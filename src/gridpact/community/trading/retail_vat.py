@@ -41,11 +41,13 @@ def check_retail_vat(
     reduced = _STEP_MICRO * floor_divide(net * PERMILLE, gross_permille * _STEP_MICRO)
     text = Message(
         "The market's retail price of {net} ct/kWh is without VAT, so with {rate} % VAT buyers "
-        "pay up to {gross}. If their suppliers charge {net} with VAT, change it to {reduced} in "
-        "the market's terms. The network fee is without VAT too.",
+        "pay up to {gross}. If their suppliers charge about {gross} with VAT, the price is right. "
+        "Otherwise enter the suppliers' price without VAT in the market's terms. The network fee "
+        "is without VAT too.",
         net=Decimal(cents_text(net)),
         rate=Decimal(rate_permille) / 10,
         gross=Decimal(cents_text(floor_divide(net * gross_permille, PERMILLE))),
-        reduced=Decimal(cents_text(reduced)),
     )
+    # Only programs get this released value: as advice, it would take the VAT off twice.
+    text.parameters["reduced"] = Decimal(cents_text(reduced))
     return [Finding(CODE, settings.get_warning_level(CODE), text)]

@@ -62,5 +62,9 @@ class BatterySize(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
 class HomeBattery(BatterySize, frozen=True, kw_only=True):
     """A battery that plans for the market."""
 
+    capacity_kwh: Annotated[float, Meta(ge=0.1, le=1000)]
+    """Capacity in kWh. The limit rejects a home battery's value in Wh."""
+    power_kw: Annotated[float, Meta(ge=0.1, le=500)]
+    """Maximum power of charging and of discharging, in kW. The limit rejects a value in W."""
     allow_grid_charging: bool = False
     """Whether it may also store energy from neighbours and the grid."""

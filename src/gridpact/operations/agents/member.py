@@ -10,7 +10,7 @@ from typing import Any, cast
 from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.times import zone_of
-from gridpact.core.units import W_PER_KW
+from gridpact.core.units import SECONDS_PER_HOUR, W_PER_KW
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.device_limits import get_rating, read_plant_w
@@ -25,6 +25,7 @@ from gridpact.operations.agents.contract import AgentContext, MemberView, load_a
 from gridpact.operations.agents.forecast import HISTORY_DAYS, forecast_slots
 from gridpact.operations.agents.history import History, SlotEnergy
 from gridpact.operations.agents.instructions import (
+    HomeInstructions,
     Instructions,
     decode_instructions,
     parse_instructions,
@@ -39,6 +40,8 @@ from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
 
 RETRY_S = 300
 """Market time after which an agent plans again when one of its transactions was rejected."""
+BATTERY_LEAD_S = SECONDS_PER_HOUR
+"""Time before a slot's gate from which a home orders if its battery plans for the market."""
 
 
 class _Task:
@@ -179,8 +182,16 @@ class MemberAgent:
         if terms is None or plan is None:
             return
         zone = zone_of(terms.time_zone)
+        days = list_plans(view, market)
+        slots = dict(_list_tradable_slots(context, days))
         if instructions.trade:
             yield from plan_preferences(context, instructions)
+            if isinstance(instructions, HomeInstructions) and instructions.battery:
+                # When a day opens, the plan cannot yet tell what its evening will have to spare.
+                later = dict(_list_postponed_slots(days, now_s))
+                slots = {start_s: slot for start_s, slot in slots.items() if start_s not in later}
+                if later:
+                    yield Wake(min(later.values()))
         yield from plan(
             AgentContext(
                 member=member,
@@ -188,7 +199,7 @@ class MemberAgent:
                 instructions=instructions,
                 now_s=now_s,
                 zone=zone,
-                slots=dict(_list_tradable_slots(context, list_plans(view, market))),
+                slots=slots,
                 view=MemberView(view, member),
                 forecast=partial(self._forecast, context, instructions, zone),
                 countersign=lambda statement: self._author.sign(
@@ -220,6 +231,14 @@ class MemberAgent:
             plant_w / W_PER_KW if plant_kw is None else plant_kw,
         )
         return forecast_slots(self._history, profile, wanted)
+
+
+def _list_postponed_slots(plans: Sequence[DayPlan], now_s: int) -> Iterator[tuple[int, int]]:
+    """Yield the start of each open slot for which a battery orders later, with that time."""
+    for plan in plans:
+        for start_s in plan.list_waiting(Phase.CLOSED):
+            if (due_s := plan.compute_gate_s(start_s) - BATTERY_LEAD_S) > now_s:
+                yield start_s, due_s
 
 
 def _list_tradable_slots(

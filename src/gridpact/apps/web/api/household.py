@@ -106,7 +106,10 @@ def read_household(request: WebRequest) -> Household:
 def _require_reporting_token(connection: ASGIConnection[Any, Any, Any, Any], _: object) -> None:
     site: Site = connection.app.state.site
     if not read_tokens.is_reporting_token(site.accounts, _authenticate(connection)[1]):
-        text = "This token is read-only. Create one at /account that may report a state of charge."
+        text = (
+            "This token is read-only. Once your battery is in your standing instructions at "
+            "/me/contracts, create a token at /account that may report a state of charge."
+        )
         raise PermissionDeniedException(text)
 
 

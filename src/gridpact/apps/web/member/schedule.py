@@ -25,7 +25,7 @@ from gridpact.community.views.batteries import has_scheduled_battery
 from gridpact.core.model import Side
 from gridpact.markets.microgrid.agents.battery_plan import read_battery_plan
 from gridpact.operations.agents.battery_planner import DAYS_MIN
-from gridpact.operations.agents.contract import has_schedule, list_schedule
+from gridpact.operations.agents.contract import find_instructions, has_schedule, list_schedule
 
 
 def offers_schedule(context: RequestContext) -> bool:
@@ -41,6 +41,7 @@ def show_schedule(request: WebRequest) -> Response[str]:
     folder, member, person = context.folder, context.member, find_person(context)
     axis = TimeAxis(context.now, context.translator)
     has_battery, plan, devices, modes = False, None, None, None
+    instructions = None
     report = find_current_report(folder.path, member, axis.now_s)
     if offers_schedule(context):
         with folder.read_ledger() as view:
@@ -49,6 +50,7 @@ def show_schedule(request: WebRequest) -> Response[str]:
             devices = summarize_devices(list_schedule(view, member, axis.now_s), axis)
     elif report is not None:
         with folder.read_ledger() as view:
+            instructions = find_instructions(view, member)
             mode_plan = find_mode_plan(folder.path, view, member, axis.now_s)
         modes = summarize_modes(mode_plan, report, axis) if mode_plan else None
     hours = forecast_prices(folder, context.now, member)
@@ -73,6 +75,7 @@ def show_schedule(request: WebRequest) -> Response[str]:
         battery=summarize_battery(plan, axis) if plan else None,
         devices=devices,
         modes=modes,
+        is_paused=instructions is not None and not instructions.trade,
         days_min=DAYS_MIN,
         labels=LABELS,
         colours=COLOURS,

@@ -13,6 +13,10 @@ from tests.unit.apps.web.member.test_schedule import create_token
 from gridpact.apps.client.outlook import Outlook
 from gridpact.apps.meter.home_assistant import build_discovery
 from gridpact.community.membership.battery_plans import find_mode_plan
+from gridpact.community.membership.battery_reports import (
+    expire_battery_reports,
+    list_battery_reports,
+)
 from gridpact.community.office import Office
 from gridpact.core.model import Side
 from gridpact.ledger.rules.transactions import Kind
@@ -57,10 +61,11 @@ def test_only_the_owner_gets_a_plan_which_expires_with_the_report(street):
 
 def test_spare_energy_is_offered_and_lowers_both_bills(street):
     next_dawn_s = street.now.timestamp() + 86_400
-    for hours in (SUNNY_DAY[7:12], SUNNY_DAY[12:] + SUNNY_DAY, SUNNY_DAY[:1]):
+    for hours in (SUNNY_DAY[7:], SUNNY_DAY[:6], SUNNY_DAY[6:], SUNNY_DAY[:1]):
         street.live(hours)
     orders = {b.slot_start_s: order for b, order in list_accepted(street.folder, Kind.ORDER, "m1")}
     assert orders[next_dawn_s].side == Side.OFFER
+    assert orders[next_dawn_s].submitted_ms == 1000 * (next_dawn_s - 900 - 3600)
     # Neighbours get 4.5 kWh more at night, and 2 kWh less while the battery refills.
     for home in (0, 1):
         assert street.read_cost(home, 6) < street.read_cost(home, 4) - 0.15
@@ -74,10 +79,18 @@ def test_the_plan_obeys_the_other_instructions(street):
     assert find_plan(street) is None
 
 
+def test_the_history_expires_without_new_reports(street):
+    now_s = int(street.now.timestamp())
+    expire_battery_reports(street.folder, now_s + 42 * 86_400)
+    assert [report.at_s for report in list_battery_reports(street.folder, "m1")] == [now_s]
+
+
 def test_the_form_stores_the_battery(street):
     with browse(street.folder, "m2") as client:
         form = read_form(client.get("/me/contracts"), "instructions")
         entered = {"capacity_kwh": "8", "power_kw": "3", "allow_grid_charging": "on"}
+        in_watts = {"battery-1-capacity_kwh": "12000", "battery-1-power_kw": "5000"}
+        assert client.post("/me/contracts", data=form | in_watts).is_client_error
         client.post("/me/contracts", data=form | {f"battery-1-{k}": v for k, v in entered.items()})
         assert 'id="battery-modes"' in client.get("/me/schedule").text
     stored = find_instructions(Office.open(street.folder).view, "m2").battery

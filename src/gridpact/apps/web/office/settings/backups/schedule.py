@@ -27,6 +27,7 @@ from gridpact.community.actions.backups.before_update import expire_update_backu
 from gridpact.community.actions.backups.schedule import Schedule
 from gridpact.community.actions.backups.target_copier import follow_target
 from gridpact.community.demo_guard import is_demo
+from gridpact.community.membership.battery_reports import expire_battery_reports
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError
@@ -83,6 +84,15 @@ def run_due_backup(site: Site) -> None:
         _log.error("scheduled backup failed", reason=str(error))
 
 
+def expire_reports(site: Site) -> None:
+    """Delete old states of charge, which would otherwise stay in the folder and each new backup."""
+    try:
+        now = site.folder.read_time(site.now_s())
+        expire_battery_reports(site.folder.path, int(now.timestamp()))
+    except Exception as error:  # noqa: BLE001 - this must not stop the backups
+        _log.error("cannot delete old battery reports", reason=str(error))
+
+
 @asynccontextmanager
 async def run_schedule(app: Litestar) -> AsyncIterator[None]:
     """Make scheduled backups, and keep the target's copy up to date, while the server runs."""
@@ -90,6 +100,7 @@ async def run_schedule(app: Litestar) -> AsyncIterator[None]:
 
     def watch() -> None:
         while not stop.wait(POLL_S):
+            expire_reports(app.state.site)
             run_due_backup(app.state.site)
 
     # A backup appears under its name only when it is complete, so shutdown need not wait for it.
