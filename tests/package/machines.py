@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -15,15 +16,6 @@ from tests.support.waiting import HANG_S
 
 BRIDGE = "machines"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
-
-
-def wait_until(condition: Callable[[], Any], pause_s: float = 0.2) -> Any:
-    """Return the first true result."""
-    deadline_s = time.monotonic() + HANG_S
-    while not (result := condition()):
-        assert time.monotonic() < deadline_s
-        time.sleep(pause_s)
-    return result
 
 
 def configure_network(*commands: str) -> None:
@@ -56,8 +48,8 @@ class Machine:
             self._process = subprocess.Popen(
                 command, stdout=log, stderr=log, env=ENVIRONMENT, start_new_session=True
             )
-        self._init = wait_until(self._find_init)
-        wait_until(self.locate("/run/dbus/system_bus_socket").exists)
+        self._init = self.wait_until(self._find_init)
+        self.wait_until(self.locate("/run/dbus/system_bus_socket").exists)
         configure_network(
             f"link add name port{self._init} type veth peer name eth0 netns {self._init}",
             f"link set dev port{self._init} master {BRIDGE} up",
@@ -66,8 +58,17 @@ class Machine:
         self.run(f"ip address add {self.address}/24 dev eth0; ip link set eth0 up")
         self.try_run("systemctl is-system-running --wait")
 
+    def wait_until(self, condition: Callable[[], Any], interval_s: float = 0.2) -> Any:
+        """Return the first true result, and fail at once if the machine ends."""
+        deadline_s = time.monotonic() + HANG_S
+        while not (result := condition()):
+            assert time.monotonic() < deadline_s
+            with suppress(subprocess.TimeoutExpired):
+                self._process.wait(interval_s)
+                raise AssertionError((self.folder / "console.log").read_text())
+        return result
+
     def _find_init(self) -> int:
-        assert self._process.poll() is None, (self.folder / "console.log").read_text()
         if not (parent := (self.folder / "pid").read_text().strip()):
             return 0
         command = ["pgrep", "--parent", parent, "--exact", "systemd"]

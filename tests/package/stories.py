@@ -17,7 +17,7 @@ from pathlib import Path
 import httpx
 import pytest
 from playwright.sync_api import sync_playwright
-from tests.package.machines import Machine, create_bridge, wait_until
+from tests.package.machines import Machine, create_bridge
 from tests.released import recordings
 from tests.released.community import read_october
 from tests.services import test_walkthrough as walkthrough
@@ -116,7 +116,7 @@ def wait_for_site(machine: Machine, name: str) -> None:
             return False
         return response.status_code < 500
 
-    wait_until(responds, 1)
+    machine.wait_until(responds, 1)
 
 
 def hash_files(machine: Machine, folder: str) -> str:
@@ -281,9 +281,9 @@ def test_four_machines_found_a_consortium_and_trade(installed: list[Path], boot:
     server.restart()
     partners["bank"].restart()
     earlier = read_trades(partners["werk"])
-    wait_until(lambda: read_trades(server).keys() - earlier.keys(), 10)
+    server.wait_until(lambda: read_trades(server).keys() - earlier.keys(), 10)
     trades = read_trades(server).items()
-    wait_until(
+    server.wait_until(
         lambda: all(read_trades(partner).items() >= trades for partner in partners.values()), 2
     )
     server.run("gridpact server list")
