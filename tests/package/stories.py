@@ -213,7 +213,7 @@ def test_an_update_migrates_released_folders_and_leaves_a_damaged_one(
     assert communities["bergdorf"]["health"] == "update-failed"
     assert "office.sqlite" in communities["bergdorf"]["problems"][0]
     backup = locate_update_backup(Path(intact)) / __version__
-    assert server.locate(f"{backup}/office.sqlite").exists()
+    assert list(server.locate(str(backup)).glob("*/office.sqlite"))
 
     server.restart()
     wait_for_site(server, "sonnfeld")
