@@ -101,10 +101,15 @@ def run(
 
     Example: `gridpact server run werk validator doctor werk`
     """
+    from gridpact.apps.server.consortium import find_option
     from gridpact.apps.server.instance import require_instance
+    from gridpact.apps.server.services import check_copy_target
     from gridpact.apps.server.users import run_gridpact
 
-    raise typer.Exit(run_gridpact(require_instance(name), words))
+    instance = require_instance(name)
+    if words[:2] == ["community", "copy"]:
+        check_copy_target(instance, find_option(words, "--to"))
+    raise typer.Exit(run_gridpact(instance, words))
 
 
 def remove(name: Name) -> None:

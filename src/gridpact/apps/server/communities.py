@@ -112,7 +112,7 @@ def _describe_start(instance: Instance, url: str) -> Iterator[str]:
     elif instance.node_unit in instance.list_units():
         yield "! The node needs the passphrase to trade for members and to copy the records. Run:"
     else:
-        yield "After each restart, the office must unlock it in the browser, unless you run:"
+        yield "After each start, the office must unlock it in the browser, unless you run:"
     yield f"  gridpact server add {instance.name} --store-passphrase"
 
 
@@ -120,11 +120,12 @@ def remove_community(name: str) -> Iterator[str]:
     """Stop serving an instance, keep its data, and yield the lines to print."""
     instance = require_instance(name)
     call("systemctl", "disable", "--now", instance.web_unit, instance.node_unit)
+    option = " --store-passphrase" if instance.credential.exists() else ""
     replace_credential(instance, None)
     instance.settings_file.replace(instance.removed_file)
     # The user stays, or the next one would get its number and with it these files.
     yield f"{name} is removed. Its data stays in {instance.home}."
-    yield f"To bring it back, run `gridpact server add {name}`."
+    yield f"To bring it back, run `gridpact server add {name}{option}`."
     if not caddy.remove_site(name) and (url := instance.read_settings().get("URL")):
         yield f"! If you have entered {url} in your proxy, delete it there."
     if instance.node_unit in instance.list_units():

@@ -44,6 +44,20 @@ def require_units(instance: Instance) -> None:
         raise InputError([Problem(read_property(instance.web_unit, "FragmentPath"), text)])
 
 
+def check_copy_target(instance: Instance, target: str) -> None:
+    """Raise InputError for a folder that a command can write, but the confined services cannot."""
+    if target in {"", "none"} or "://" in target:
+        return
+    places = read_property(instance.web_unit, "ReadWritePaths").split()
+    allowed = [instance.home, *(Path(place.lstrip("-+")) for place in places)]
+    if not any((instance.home / target).resolve().is_relative_to(p.resolve()) for p in allowed):
+        text = (
+            f"the services of {instance.name} cannot write to {target}; use {allowed[-1]}, "
+            "as `gridpact manual serving` describes"
+        )
+        raise InputError([Problem("--to", text)])
+
+
 def is_enabled(unit: str) -> bool:
     """Return whether a service starts at boot."""
     return read_property(unit, "UnitFileState") == "enabled"

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from gridpact.apps.server import caddy, instance
+from gridpact.apps.server import caddy, instance, services
 from gridpact.apps.server.communities import add_community
 from gridpact.apps.server.instance import Instance, choose_port, list_instances
 from gridpact.apps.server.passphrases import replace_credential
@@ -135,3 +135,12 @@ def test_a_command_gets_copies_of_the_administrators_files_only(werk, tmp_path, 
     word = copy_argument("--admit=coop.candidate", werk.home, target, os.getuid())
     assert word == f"--admit={target}/coop.candidate"
     assert (target / "coop.candidate").read_text() == "content"
+
+
+def test_a_copy_goes_only_where_the_services_can_write(werk, monkeypatch):
+    monkeypatch.setattr(services, "read_property", lambda *_: "-/media/backup/werk")
+    for target in ("", "none", "https://cloud.localhost/dav", "/media/backup/werk/copy", "copy"):
+        services.check_copy_target(werk, target)
+    for target in ("/home/copy", "/media/backup/werk2", "../copy"):
+        with pytest.raises(InputError):
+            services.check_copy_target(werk, target)
