@@ -98,14 +98,14 @@ def run(street, settlement, **options):
 @cases("seed", [1, 2], [0, 3, 4, 5])  # Seed 1 curtails the last trade first, and seed 2 routes.
 def test_runs_spill_only_for_feed_in_and_share_nothing_curtailed(seed, tmp_path):
     street = draw_street(tmp_path, seed)
-    alone = run_without_market(street, forecasting=Forecasting.CERTAIN)
+    markets = {settlement: run(street, settlement) for settlement in ("metered", "firm")}
+    alone = run_without_market(street, markets["firm"], forecasting=Forecasting.CERTAIN)
 
     def list_export_violations(result):
         rows = result.violations.filter(pl.col("element").str.contains("sun"))
         return set(rows["start_utc"])
 
-    for settlement in ("metered", "firm"):
-        market = run(street, settlement)
+    for settlement, market in markets.items():
         slots = market.slots
         spilling = set(slots.filter(pl.col("spilled_wh") > 0)["start_utc"])
         assert spilling

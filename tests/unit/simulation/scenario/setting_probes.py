@@ -39,6 +39,10 @@ SCORED: Keys = {"market.scores": True}
 TWO_DAYS: Keys = {"days": 2}
 BY_SCORE: Keys = TWO_DAYS | {"market.voting": "scores"}
 BATTERY: Keys = {"battery.capacity_wh": 2_000, "battery.charge_w": 500}
+NIGHT_CHARGING: Keys = BATTERY | {
+    "battery.allow_grid_charging": True,
+    "tariff.window": [{"days": "all", "from": "00:00", "to": "04:00", "retail": 0.15}],
+}
 PARTLY_CERTIFIED: Keys = CERTIFIED | {"certificates.official_every": 2}
 PREMIUM: Keys = PARTLY_CERTIFIED | {"certificates.premium_micro_per_kwh": 10_000}
 THREE_DAYS: Keys = {"first_day": date(2024, 3, 7), "days": 3, "agents.season_days": 2}
@@ -173,7 +177,7 @@ PROBES = (
     Probe(
         "agents.peak_premium_micro_per_kwh",
         900_000,
-        BATTERY | {"agents.planning": "local_market", "battery.allow_grid_charging": True},
+        NIGHT_CHARGING | {"agents.planning": "local_market"},
     ),
     Probe("battery.self_discharge_ppm_per_hour", 20_000, BATTERY),
     Probe("battery.wear_micro_per_kwh", 900_000, BATTERY),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import date
-from functools import cache
 from pathlib import Path
 
 import pytest
@@ -59,12 +58,15 @@ def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def run(path: Path) -> Run:
     """Return a function that runs the tiny scenario in memory, once for each input."""
+    results: dict[str, RunResult] = {}
 
-    @cache
-    def run_once(market: str, keys: frozenset[tuple[str, object]]) -> RunResult:
-        return run_scenario(build_scenario(path, market, dict(keys)), Path(), engine="memory")
+    def run_once(market: str, keys: Keys) -> RunResult:
+        if (name := f"{market} {sorted(keys.items())}") not in results:
+            scenario = build_scenario(path, market, keys)
+            results[name] = run_scenario(scenario, Path(), engine="memory")
+        return results[name]
 
-    return lambda market, keys: run_once(market, frozenset(keys.items()))
+    return run_once
 
 
 def list_warned_keys(warnings: list[str]) -> set[str]:
