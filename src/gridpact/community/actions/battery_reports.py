@@ -6,10 +6,12 @@ the office's write lock nor enters the history of changes.
 
 from __future__ import annotations
 
+from datetime import datetime
 from pathlib import Path
 
 from gridpact.community.membership.battery_plans import has_planned_battery
 from gridpact.community.membership.battery_reports import (
+    expire_battery_reports,
     extend_battery_history,
     save_battery_report,
 )
@@ -40,3 +42,8 @@ def report_battery(folder: Path, view: LedgerView, member: str, percent: float, 
         slot_start_s = now_s - (now_s - terms.start_s) % market.slot_length_s
         extend_battery_history(folder, member, report, slot_start_s)
     save_battery_report(folder, member, report)
+
+
+def delete_old_reports(folder: Path, now: datetime) -> None:
+    """Delete old states of charge, which would otherwise stay in the folder and each new backup."""
+    expire_battery_reports(folder, int(now.timestamp()))

@@ -26,8 +26,8 @@ from gridpact.community.actions.backups import schedule as schedules
 from gridpact.community.actions.backups.before_update import expire_update_backup
 from gridpact.community.actions.backups.schedule import Schedule
 from gridpact.community.actions.backups.target_copier import follow_target
+from gridpact.community.actions.battery_reports import delete_old_reports
 from gridpact.community.demo_guard import is_demo
-from gridpact.community.membership.battery_reports import expire_battery_reports
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError
@@ -85,10 +85,9 @@ def run_due_backup(site: Site) -> None:
 
 
 def expire_reports(site: Site) -> None:
-    """Delete old states of charge, which would otherwise stay in the folder and each new backup."""
+    """Delete old states of charge, and log a failure."""
     try:
-        now = site.folder.read_time(site.now_s())
-        expire_battery_reports(site.folder.path, int(now.timestamp()))
+        delete_old_reports(site.folder.path, site.folder.read_time(site.now_s()))
     except Exception as error:  # noqa: BLE001 - this must not stop the backups
         _log.error("cannot delete old battery reports", reason=str(error))
 
