@@ -87,8 +87,9 @@ sim: .venv/.run           ## all protocols under faults; SEEDS=0:2000 for more
 	for kind in raft weighted-raft flexible-raft pbft improved-pbft sdbft score-dpos ea-dpos dpos chains seats; do $(BIN)/gridpact lab consensus $$kind --seeds $(SEEDS) || exit 1; done
 golden: .venv/.test       ## rewrite the golden files; read the diff before committing it
 	$(BIN)/python -m pytest tests/golden --update-golden $(ARGS)
-interface: .venv/.test    ## rewrite the tables of docs/reference/public-interface.md
+interface: .venv/.test    ## rewrite public-interface.md and python-actions.md in docs/reference
 	$(BIN)/python -m tests.released.interface_page
+	$(BIN)/python tools/write_actions.py
 findings:                 ## rewrite docs/reference/findings.md from the source
 	$(PYTHON) tools/write_findings.py
 pictures: .venv/.test     ## redraw docs/pictures from the code and the running product; needs chromium

@@ -99,6 +99,12 @@ def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
         assert printed[-2:] == ["2026-0001 Ada Moser 2880", "2026-0002 Sun GmbH -2400"]
 
 
+def test_the_page_of_actions_is_up_to_date():
+    page = (ROOT / "docs/reference/python-actions.md").read_text("utf-8")
+    format_page = runpy.run_path(str(ROOT / "tools" / "write_actions.py"))["format_page"]
+    assert page == format_page(), "Run `make interface`."
+
+
 def test_the_page_of_findings_is_up_to_date():
     page = (ROOT / "docs/reference/findings.md").read_text("utf-8")
     format_page = runpy.run_path(str(ROOT / "tools" / "write_findings.py"))["format_page"]

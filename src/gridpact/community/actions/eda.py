@@ -67,6 +67,7 @@ class SendEdaRequest(Action[Draft, str]):
     """Send a request to the grid operator. The result is the message's id."""
 
     process: Process
+    """The name of a `community eda` command that sends a request, such as `register`."""
     point: str = ""
     """A member's metering point. In a request for the list, it only selects the grid operator."""
     first_day: date | None = None

@@ -68,10 +68,11 @@ OUTDATED = Message(
 
 @dataclass(frozen=True)
 class BookPayments(Action[Draft, Report]):
-    """Book bank statements, and decide entries; the fields are those of `draft_booking`."""
+    """Book bank statements, and assign entries, ignore them or mark them as duplicates."""
 
     files: Sequence[Path] = ()
     paid: Mapping[str, str] = field(default_factory=dict)
+    """By an entry's id, the references or the batch that it pays, separated by commas."""
     ignored: Sequence[str] = ()
     duplicates: Sequence[str] = ()
     references: Sequence[str] = ()

@@ -43,7 +43,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
     """Change the market terms from a day on. The result is a proposal that awaits approval."""
 
     values: Mapping[str, str]
-    """New values by the names in `trading.terms.KEYS`, such as `{"retail": "29"}`."""
+    """New values by the names of `community terms`, such as `{"retail": "29"}`."""
     first_day: date | None = None
     """None means the first day that has not opened."""
     name = "terms"

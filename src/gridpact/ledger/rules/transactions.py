@@ -282,7 +282,7 @@ class Barrier(Wire, frozen=True):
 
 
 class Curtail(Wire, frozen=True):
-    """Curtails trades of a cleared slot that exceed grid limits, from the next barrier."""
+    """Names the slot whose trades are curtailed, or whose path hash is recorded."""
 
     market: Name
     slot_start_s: Natural

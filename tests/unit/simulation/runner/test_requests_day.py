@@ -203,7 +203,7 @@ def street_with_boilers(*, trading: bool) -> Scenario:
 def test_deferrable_energy_is_requested_when_neighbours_have_the_most_surplus(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Check the figures in `docs/reference/energy-requests.md`: the daily cost of all homes.
+    """Check the daily cost of all homes: without a market, with one, and with waiting boilers.
 
     An unserved request costs the tariff, so no home defers to a slot with a higher tariff.
     """

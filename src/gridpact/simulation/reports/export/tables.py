@@ -1,6 +1,6 @@
 """Table and column definitions of a run, and their conversion to data frames and CSV.
 
-`docs/reference/results.md` explains each table and column. CSV files repeat each amount and price
+`docs/reference/results.md` explains the tables. CSV files repeat each amount and price
 in whole currency units, after all other columns.
 """
 

@@ -121,15 +121,15 @@ def test_csv_has_the_columns_of_the_frame(full_run: RunResult, name: str) -> Non
     assert "nan" not in text.replace("_nano", "")
 
 
-@pytest.mark.parametrize("each", [*TABLES, ORDERS], ids=lambda each: each.name)
-def test_docs_explain_every_column(each: object) -> None:
-    assert hasattr(each, "name")
-    assert hasattr(each, "columns")
-    text = DOCS.read_text(encoding="utf-8")
-    part = re.split(r"^### ", text.partition(f"### `{each.name}`\n")[2], flags=re.MULTILINE)[0]
-    groups = re.findall(r"^\| (`[^|]+) \| (\w+) \|", part, flags=re.MULTILINE)
-    rows = [(name, kind) for names, kind in groups for name in re.findall(r"`(\w+)`", names)]
-    assert rows == [(column.name, column.kind.value) for column in each.columns]
+@pytest.mark.parametrize("each", TABLES, ids=lambda each: each.name)
+def test_docs_list_every_column_and_explain_no_other(each: tables.Table[object]) -> None:
+    columns = {column.name for column in each.columns}
+    listing = DOCS.with_name("public-interface.md").read_text("utf-8").split("## Tables of a run")
+    (row,) = re.findall(rf"(?m)^\| `{each.name}` (.*)", listing[1])
+    assert set(re.findall(r"[a-z]\w*", row)) == columns
+    section = DOCS.read_text("utf-8").split(f"### `{each.name}`\n")[1].partition("\n#")[0]
+    explained = " ".join(re.findall(r"(?m)^\| (`[^|]+) \|", section))
+    assert set(re.findall(r"\w+", explained)) <= columns
 
 
 def test_rows_are_converted_in_batches(
@@ -139,3 +139,9 @@ def test_rows_are_converted_in_batches(
     monkeypatch.setattr(tables, "ROWS_AT_ONCE", 2)
     again = dataclasses.replace(full_run)
     assert frame_of(again, table("bill_lines")).equals(whole)
+
+
+def test_docs_explain_the_columns_of_orders() -> None:
+    """The public interface lists only the tables that a run writes."""
+    section = DOCS.read_text("utf-8").split("### `orders`\n")[1].partition("\n#")[0]
+    assert [column.name for column in ORDERS.columns if f"`{column.name}`" not in section] == []

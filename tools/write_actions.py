@@ -1,0 +1,90 @@
+"""Write `docs/reference/python-actions.md` from the actions; `make interface` runs this script."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from itertools import takewhile
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import Any
+
+from gridpact.apps.manual.generated.markdown import format_docstring, read_field_docstrings
+from gridpact.community.actions.types import DirectAction
+
+PAGE = Path(__file__).resolve().parent.parent / "docs" / "reference" / "python-actions.md"
+HEAD = """\
+<!-- generated from the source by `make interface` -->
+# Actions of a community
+
+[`gridpact.Community`](python-community.md) plans and applies these actions. Each heading is a
+module of `gridpact.community.actions`."""
+ACTIONS = {
+    "members": "ImportMembers",
+    "readings": "ImportReadings FillGaps ProcessInbox",
+    "mailbox": "FetchMail",
+    "eda": "SendEdaRequest",
+    "billing": "ClosePeriod CancelDocument SendDocuments",
+    "office_copy": "ReleaseFiles ReplaceCopy",
+    "unrecorded": "RecoverDocuments ReverseEntries",
+    "timeline": "SetFirstDay",
+    "differences": "AnswerDifferences",
+    "past_periods": "CorrectPeriod LockYear",
+    "questions": "LeaveAsItIs",
+    "manual_rows": "AddManualRow WithdrawManualRow",
+    "payments": "CreateBankFiles BookPayments UndoBookings WithdrawBankFile WriteOff "
+    "ConfirmRefunds RecordCashPayment",
+    "returns": "EnterReturnReason",
+    "unexecuted": "MarkNotExecuted",
+    "opening_balances": "SetOpeningBalances",
+    "shares": "SetShares",
+    "account_balances": "SetAccountBalances",
+    "supplier_prices": "SetSupplierPrices",
+    "reminders": "Remind SendReminders",
+    "account_tables": "SaveAccountTable",
+    "terms": "ChangeTerms",
+}
+"""The public actions by module. They are chosen here because a name in the manual is a promise."""
+FIRST_INTERNAL_FIELDS = {
+    "ImportReadings": "profiles",
+    "SendDocuments": "only_again",
+    "BookPayments": "references",
+    "Remind": "selected",
+    "SendReminders": "ids",
+}
+"""The field of an action from which on its fields are left out, and so not promised."""
+
+
+def format_argument(field: dataclasses.Field[Any]) -> str:
+    """Return a field as it appears in a signature."""
+    if field.default_factory is not dataclasses.MISSING:
+        return f"{field.name}={field.default_factory()!r}"
+    return field.name if field.default is dataclasses.MISSING else f"{field.name}={field.default!r}"
+
+
+def describe_action(action: type) -> Iterator[str]:
+    """Yield the Markdown blocks with an action's signature, summary and documented fields."""
+    end = FIRST_INTERNAL_FIELDS.get(action.__name__)
+    fields = list(takewhile(lambda field: field.name != end, dataclasses.fields(action)))
+    yield f"**`{action.__name__}({', '.join(map(format_argument, fields))})`**"
+    summary = format_docstring(action).partition("\n\n")[0]
+    if issubclass(action, DirectAction):
+        summary += " It has no preview, and is checked only when it is applied."
+    yield summary
+    docstrings = read_field_docstrings(action)
+    names = (field.name for field in fields if field.name in docstrings)
+    yield "\n".join(f"- `{name}`: {' '.join(docstrings[name].split())}" for name in names)
+
+
+def format_page() -> str:
+    """Return the page with a section for each module."""
+    blocks = [HEAD]
+    for module, names in ACTIONS.items():
+        blocks.append(f"## `{module}`")
+        for name in names.split():
+            blocks += describe_action(resolve_name(f"gridpact.community.actions.{module}:{name}"))
+    return "\n\n".join(filter(None, blocks)) + "\n"
+
+
+if __name__ == "__main__":
+    PAGE.write_text(format_page(), "utf-8")
