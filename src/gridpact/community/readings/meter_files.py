@@ -78,6 +78,9 @@ def read_member_readings(
     if readings.unread.all() and not (is_message and is_known):
         if is_known and warnings:  # They name the direction that the member table lacks.
             raise InputError([Problem("", warning) for warning in warnings])
+        if not members:
+            message = Message("The community has no members yet. Import the member table first.")
+            raise InputError([Problem(files[0].name, message)])
         message = Message(
             "No series belongs to a member. The files have {meters}; the member table has {points}",
             meters=", ".join(list(dict.fromkeys(series.meter for series in data.series))[:5]),
