@@ -13,7 +13,7 @@ from gridpact.core.text.times import zone_of
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.metering.import_warnings import NO_POWER_FLOW
 from gridpact.simulation.comparison.statistics import compute_gini
-from gridpact.simulation.reports.baseline import compare_homes
+from gridpact.simulation.reports.baseline import FORESIGHT, compare_homes
 from gridpact.simulation.reports.export.columns import DELIVERED_WH
 from gridpact.simulation.reports.export.tables import START
 from gridpact.simulation.reports.physics import CarbonTotals, sum_in_order
@@ -215,7 +215,8 @@ def market_day(study: Study, market: str) -> MarketDay:
         vm_max_pu=grid.select(pl.max("vm_max_pu")).item(),
         curtailed_wh=totals["curtailed_wh"],
         spilled_wh=totals["spilled_wh"],
-        warnings=study.warnings,
+        # A comparison explains foresight in a note of its own.
+        warnings=tuple(text for text in study.warnings if text != FORESIGHT),
     )
 
 

@@ -27,6 +27,10 @@ WITHOUT_MARKET = (
 """Glossary entry for the baseline of all gains."""
 AGAINST_PLAIN = "measured against the plain controller, which beats the planner without a market"
 """Explanation of the gains of the homes that `list_plain_homes` returns."""
+FORESIGHT = (
+    "homes plan with perfect foresight, with and without sharing, so their costs can be lower "
+    "than with the forecasts that order books use"
+)
 
 UNMET_NEEDS = {
     "missing_wh": "missing_without_market_wh",
@@ -133,15 +137,17 @@ def summarize_baseline(result: RunResult) -> dict[str, int]:
     }
 
 
+def has_foresight(result: RunResult) -> bool:
+    """Return whether a run's homes plan with their actual energy instead of a forecast."""
+    plannings = {member.home.planning for member in result.scenario.members if member.home}
+    return result.scenario.mechanism == "sharing" and bool(plannings - {Planning.PLAIN})
+
+
 def collect_baseline_facts(result: RunResult) -> dict[str, str]:
     """Return by label the figures that explain the gains beyond the bills; empty if none do."""
     figures, facts = summarize_baseline(result), {}
-    homes = (member.home for member in result.scenario.members if member.home)
-    if result.scenario.mechanism == "sharing" and any(h.planning != Planning.PLAIN for h in homes):
-        facts["Foresight"] = (
-            "homes plan with perfect foresight, with and without sharing, so their costs can be "
-            "lower than with the forecasts that order books use"
-        )
+    if has_foresight(result):
+        facts["Foresight"] = FORESIGHT
     if charges := describe_grid_charges(result):
         facts["Grid charges"] = charges
     if figures["spilled_wh"] or figures["spilled_without_market_wh"]:

@@ -68,7 +68,12 @@ def list_uncovered(scenario: Scenario) -> list[str]:
     parts = [scenario, scenario.tariff, scenario.metering, scenario.network, scenario.carbon]
     parts += [part for member in members for part in (member, member.account, member.agent)]
     names = dict.fromkeys(name for part in parts if part for name in _list_uncovered_fields(part))
-    unsupported = (f"the setting {name} is not at its default" for name in names)
+    unsupported = (
+        "the scenario has settings for one market design"
+        if name == "settings"
+        else f"the setting {name} is not at its default"
+        for name in names
+    )
     return [*(text for text, fails in checks.items() if fails), *unsupported]
 
 

@@ -8,7 +8,12 @@ from typing import TYPE_CHECKING
 import polars as pl
 
 from gridpact.energy.metering.import_warnings import is_about_missing_data
-from gridpact.simulation.reports.baseline import UNPRICED, list_plain_homes
+from gridpact.simulation.reports.baseline import (
+    FORESIGHT,
+    UNPRICED,
+    has_foresight,
+    list_plain_homes,
+)
 from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS
 from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import build_frame, frame_of
@@ -76,7 +81,7 @@ class Study:
     why_other_gains: str
     """Explanation if the market's report shows other gains than the bills; otherwise empty."""
     warnings: tuple[str, ...]
-    """Warnings about missing readings or power flows, and about settings."""
+    """Warnings about missing readings or power flows, settings and perfect foresight."""
     elapsed_s: float
     """Run time in seconds, excluding the loading of the market's solvers."""
     homes_without_market: pl.DataFrame = field(default_factory=lambda: build_frame([], HOMES))
@@ -165,6 +170,7 @@ def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
         warnings=(
             *filter(is_about_missing_data, result.remarks),
             *filter(is_about_setting, result.remarks),
+            *([FORESIGHT] if has_foresight(result) else []),
         ),
         elapsed_s=elapsed_s(result) - result.timings_s.get("compilation", 0.0),
     )

@@ -14,7 +14,7 @@ from tests.unit.simulation.scenario.test_generated_homes import build
 
 import gridpact
 from gridpact.core.text.amounts import energy_text
-from gridpact.simulation.reports.baseline import collect_baseline_facts
+from gridpact.simulation.reports.baseline import FORESIGHT, collect_baseline_facts
 from gridpact.simulation.reports.erasure import file_names, write_without
 from gridpact.simulation.reports.member import devices
 from gridpact.simulation.reports.member.bill import own_supplier
@@ -23,6 +23,7 @@ from gridpact.simulation.reports.member.panels import Band, TimeAxis, draw_panel
 from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.scenario import load_scenario
+from gridpact.simulation.study import summarize_run
 from gridpact.simulation.study.run import run_study
 
 DEVICES = ("battery_w", "vehicle_w", "heat_pump_w", "deferrable_w", "flexible_w")
@@ -39,6 +40,7 @@ def test_rows_balance_and_add_up_to_the_totals_of_homes(market: str) -> None:
     result = gridpact.run(build_street(market={"mechanism": market}), engine="memory")
     table = result.device_slots
     assert ("Foresight" in collect_baseline_facts(result.result)) == (market == "sharing")
+    assert (FORESIGHT in summarize_run(result.result).warnings) == (market == "sharing")
     assert result.grid_slots.is_empty()
     assert len(table) == len(result.homes) * len(result.slots) > 0
     used_w = table.select(*DEVICES, "load_w", "spilled_w", "metered_net_w").sum_horizontal()
