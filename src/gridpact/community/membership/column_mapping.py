@@ -38,6 +38,9 @@ _LEAVING = re.compile(
     r"austritt|ausgetreten|ausgeschieden|auszug|kündig|abmeld|abgemeldet|beendet|(?<!sp)ende\b"
     r"|\bbis\b|\b(end|exit|left|until|last day)\b|leav|terminat|cancel"
 )
+_JOINING = re.compile(
+    r"(ein|bei)(tritt|getreten)|beginn|mitglied (seit|ab)|\b(start|first day|member since)\b|join"
+)
 _FEE_GROUP = re.compile(
     r"beitr(a|ä|ae)g|geb(ü|ue)hr|mitglied(s|er|schafts)? ?(tarif|art|typ|kategorie|gruppe|klasse)"
     r"|\b(fees?|dues)\b|member(ship)? (tariff|type|class|category|group|level|plan|tier)"
@@ -56,7 +59,7 @@ class ColumnQuestion(NamedTuple):
 
     column: str
     field: str
-    """The field that it looks like: `to`, `payment` or `FEE`."""
+    """The field that it looks like: `from`, `to`, `payment` or `FEE`."""
 
     @property
     def doubt(self) -> Message:
@@ -71,6 +74,12 @@ class ColumnQuestion(NamedTuple):
             return Message(
                 "Column {column} looks like a payment method, but is not used. Everybody with a "
                 "mandate date is debited.",
+                column=shown(self.column),
+            )
+        if self.field == "from":
+            return Message(
+                "Column {column} looks like a joining date, but is not used. Members can be "
+                "billed before it.",
                 column=shown(self.column),
             )
         return Message(
@@ -162,6 +171,9 @@ def ask_about_columns(
             FIRST_DATE < (parse_day(text) or LAST_DATE) < LAST_DATE for text in read_values(name)
         )
 
+    def has_missing_days(name: str, field: str) -> bool:
+        return has_days(name) and not (field in columns and has_days(columns[field]))
+
     def differs_between_rows(name: str) -> bool:
         # The names keep the rows in which this column is empty, which is a group too.
         names = [columns[key] for key in ("name", "first", "last") if key in columns]
@@ -172,12 +184,10 @@ def ask_about_columns(
     for name in unused:
         if may_debit_all and is_payment_column(name, read_values(name)):
             yield ColumnQuestion(name, "payment")
-        elif (
-            _LEAVING.search(plain_name(name))
-            and has_days(name)
-            and not ("to" in columns and has_days(columns["to"]))
-        ):
+        elif _LEAVING.search(plain_name(name)) and has_missing_days(name, "to"):
             yield ColumnQuestion(name, "to")
+        elif _JOINING.search(plain_name(name)) and has_missing_days(name, "from"):
+            yield ColumnQuestion(name, "from")
         # A column such as "Beitrag bezahlt am" records payments, and says nothing about fees.
         elif (
             _FEE_GROUP.search(plain_name(name))

@@ -133,7 +133,7 @@ def preview(  # noqa: PLR0913 (the options of the command)
     skipped += describe_absent(absent)
     comparison = compare_amounts(members, sum_readings(readings), {})
     remarks = list(map(str, [*describe_skipped(files), *skipped, *member_table.warnings]))
-    remarks += [str(item.doubt) for item in member_table.questions if item.field == "to"]
+    remarks += [str(item.doubt) for item in member_table.questions if item.field in {"from", "to"}]
     deviations = list(differences(readings, rules, zone)) if readings.stated else []
     if deviations:
         counts = counted(len(deviations), "reading")

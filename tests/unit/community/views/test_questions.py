@@ -28,6 +28,7 @@ from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.database.answers import read_answers
+from gridpact.community.membership.table import read_members
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.questions import check_questions, list_plain_questions
 from gridpact.core.errors import InputError
@@ -241,3 +242,18 @@ def test_the_to_do_list_links_to_the_form_that_removes_the_cause(office):
             assert "gridpact community" not in page
         form = client.get(re.search(r'href="(/office/settings/prices/tariffs[^"]*)"', page)[1])
     assert 'value="Haus &amp; &lt;b&gt;"' in form.text
+
+
+@pytest.mark.parametrize(
+    ("header", "cells", "fields"),
+    [
+        ("Eintritt", "20.05.2026", ["from"]),
+        ("Member since", "2026-05-20", ["from"]),
+        ("Eintritt;von", "01.03.2019;20.05.2026", []),
+        ("Beitrittserklärung", "ja", []),
+    ],
+)
+def test_an_unused_joining_date_is_asked_about(tmp_path, header, cells, fields):
+    path = tmp_path / "members.csv"
+    path.write_text(f"Name;Zählpunkt;{header}\nAda;{ADA};{cells}\n", "utf-8")
+    assert [question.field for question in read_members(path).questions] == fields
