@@ -229,7 +229,7 @@ def send_reminder(office: KeyboardUser, mail: MailServer) -> None:
 
 def download_books(office: KeyboardUser) -> None:
     office.navigate("Reports", "Reports 2026")
-    with ZipFile(office.download("Download the year's books")) as books:
+    with ZipFile(office.download("Download the books of 2026")) as books:
         (name,) = (name for name in books.namelist() if name.endswith("invoices.csv"))
         invoices = list(DictReader(books.read(name).decode("utf-8-sig").splitlines()))
     assert [(row["Member"], row["Total"], row["Open"]) for row in invoices] == [
