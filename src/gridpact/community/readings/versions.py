@@ -1,13 +1,15 @@
-"""Detection of messages that would replace readings of an unknown age.
+"""Detection of files that would replace readings of an unknown age.
 
 The ledger does not know when a reading was created. Only the archived messages do, so a stored
 value that they do not reproduce may be newer than the message that replaces it. So may a
-value that they do reproduce, if a newer message has been deleted from the archive.
+value that they do reproduce, if a newer message has been deleted from the archive. A table has no
+time of creation, but the import log shows whether it is a repeat.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -20,9 +22,11 @@ from gridpact.community.readings.deliveries import (
     list_lost,
     read_own_ids,
 )
-from gridpact.community.readings.import_log import hash_file
+from gridpact.community.readings.gaps import spans_of
+from gridpact.community.readings.import_log import hash_file, read_imported
 from gridpact.community.readings.message_log import DIGEST_LENGTH
-from gridpact.community.readings.meter_files import PointFinder
+from gridpact.community.readings.meter_files import PointFinder, read_member_readings
+from gridpact.community.readings.updates import find_updates
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange, Message
 from gridpact.energy.metering.messages.assembly import read_messages
@@ -33,11 +37,48 @@ from gridpact.energy.metering.types import ReadOptions
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
     from datetime import date
+    from pathlib import Path
 
-    from gridpact.community.member_types import Member
+    from gridpact.community.member_types import Member, Person
     from gridpact.community.office import Office
     from gridpact.energy.metering.types import FileFormat
     from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
+
+
+def describe_repeated_tables(
+    office: Office,
+    people: Sequence[Person],
+    files: Sequence[Path],
+    options: ReadOptions,
+    energies: Mapping[tuple[str, date], MarkedEnergy],
+) -> Iterator[Message]:
+    """Name the members and days whose readings are replaced by tables that were imported before."""
+    tables = [path for path in files if path not in options.parsed]
+    if not tables or not (replaced := set(dict(_list_replaced(office, energies)))):
+        return
+    imported = read_imported(office.folder)
+    if not (repeated := [path for path in tables if hash_file(path) in imported]):
+        return
+    if len(repeated) < len(tables):
+        # A new correction in a folder of old files is no reason to warn. If the old files cannot
+        # be read on their own, any change may be theirs.
+        with suppress(InputError):
+            old = read_member_readings(repeated, [item.member for item in people], options)
+            updates = find_updates(office, people, old.readings, estimates=True)
+            replaced &= set(dict(_list_replaced(office, updates.energies)))
+    names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
+    for (member, day), energy in energies.items():
+        if any((item.point, day) in replaced for item in energy.points):
+            by_day[day].append(names[member])
+    for first, last, own in spans_of(by_day):
+        # The log has no order, so this must also be true when the correction is repeated.
+        yield Message(
+            "A file that was imported before replaces the stored readings of {names} ({days}), "
+            "which may undo a correction. Unless this file has the right values, import the "
+            "latest correction again afterwards.",
+            names=", ".join(own),
+            days=DayRange(first, last),
+        )
 
 
 def describe_unknown_age(

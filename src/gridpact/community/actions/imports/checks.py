@@ -20,6 +20,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *plan.shapes,
         *plan.unbilled.findings,
         *list_findings("other_community", Level.CONFIRM, plan.foreign),
+        *list_findings("repeated_file", Level.WARNING, plan.repeats),
         *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
         *list_findings("unknown_age", Level.WARNING, plan.unknown_age),

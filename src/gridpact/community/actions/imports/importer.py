@@ -63,8 +63,9 @@ from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, describe_ignored, find_marks
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
+from gridpact.community.readings.skipped_days import describe_skipped_days
 from gridpact.community.readings.updates import find_updates, plan_reports
-from gridpact.community.readings.versions import describe_unknown_age
+from gridpact.community.readings.versions import describe_repeated_tables, describe_unknown_age
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
@@ -136,6 +137,8 @@ class Import(NamedTuple):
     """Whether the files are messages with only a part of a member's day."""
     unknown_age: list[Message]
     """Warnings about stored readings that may be newer than the messages that change them."""
+    repeats: list[Message]
+    """Warnings about files that were imported before, and that may now undo a correction."""
     imbalance: list[Message]
     """Warnings about invoiced days whose allocation the import leaves unbalanced."""
     span: tuple[date, date] | None
@@ -152,7 +155,7 @@ class Import(NamedTuple):
         """Warnings about skipped or questionable readings."""
         warnings = *self.doubts, *self.gross_values, *self.comparison.outliers, *self.shapes
         of_messages = *self.foreign, *self.unknown_age, *self.imbalance
-        return list(map(str, (*warnings, *of_messages, *self.skipped_days)))
+        return list(map(str, (*warnings, *of_messages, *self.repeats, *self.skipped_days)))
 
     @property
     def withholds_format(self) -> bool:
@@ -269,7 +272,7 @@ def import_of(
     aligned = align_intervals(office, people, energies, unsettled)
     energies = aligned.imported
     notes: list[str | Message] = [*about_files]
-    notes += _describe_early_days(people, readings.days, {day for _, day in energies})
+    notes += describe_skipped_days(office, people, readings, {day for _, day in energies})
     bills_day = office.settings.bills_day
     if (first := office.settings.first_billed_day) and readings.days[0] < first:
         notes.append(Message("Readings before {day} are stored, but never billed.", day=first))
@@ -290,6 +293,7 @@ def import_of(
     history = sum_ledger(office, near=updates)
     comparison = compare_amounts(members, updates, history)
     unknown_age = list(describe_unknown_age(office, members, formats, energies))
+    repeats = list(describe_repeated_tables(office, people, files, options, energies))
     energies |= aligned.stored
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
@@ -337,6 +341,7 @@ def import_of(
         replaces=_replaces_readings(office, energies),
         awaits_rest=has_partial_days(readings, members, formats),
         unknown_age=unknown_age,
+        repeats=repeats,
         imbalance=_describe_invoiced_imbalance(office, people, energies),
         span=(readings.days[0], readings.days[-1]),
         formats=formats,
@@ -382,6 +387,7 @@ def _plan_without_readings(contents: Mapping[Path, Content], unbilled: Unbilled)
         replaces=False,
         awaits_rest=False,
         unknown_age=[],
+        repeats=[],
         imbalance=[],
         span=None,
         formats=[],
@@ -498,23 +504,6 @@ def _matches_settled_sums(
         )
         for slot, total_wh in enumerate(sums)
     )
-
-
-def _describe_early_days(
-    people: Sequence[Person], days: Sequence[date], imported: set[date]
-) -> list[Message]:
-    """Explain the days that are skipped because they precede every membership."""
-    holdings = [holding for person in people for holding in person.member.holdings]
-    first_day = min((holding.first_day for holding in holdings), default=date.min)
-    if not (early := [day for day in days if day < first_day and day not in imported]):
-        return []
-    return [
-        Message(
-            "Readings up to {last} are skipped, because no member takes part before {first}.",
-            last=Plain(early[-1]),
-            first=Plain(first_day),
-        )
-    ]
 
 
 def _find_gaps(

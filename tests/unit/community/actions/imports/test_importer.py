@@ -1,16 +1,19 @@
-"""Gross values, overridden units and days between files."""
+"""Gross values, overridden units, skipped days and repeated files."""
 
 from __future__ import annotations
 
+import json
+
 import pytest
-from tests.support.community_folder import ADA, SUN, day_file, new_office, take
-from tests.support.trading_community import day, found, run
+from tests.support.community_folder import ADA, BEN, SUN, TABLE, day_file, new_office, take
+from tests.support.trading_community import admit, day, found, run
 
 from gridpact.community.actions.imports.importer import import_of, keep_findings
 from gridpact.community.office import Office
 from gridpact.community.trading.market_days import plan_day_billing, project_billing
 from gridpact.community.views.energy.savings import gain_nano
 from gridpact.core.model import Bill
+from gridpact.core.text.translation import DayRange
 
 PROSUMER = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nAda Moser;{SUN};Erzeugung\n"
 
@@ -65,3 +68,38 @@ def test_stored_days_between_the_files_are_neither_changed_nor_reported(tmp_path
     result = plan(office, *(day_file(tmp_path, day(n)) for n in (1, 3)), estimates=estimates)
     assert (result.days, result.replaces) == ([day(1), day(3)], False)
     assert not any("no reading" in str(note) for note in result.about_files)
+
+
+def test_a_repeated_file_warns_only_of_the_readings_that_it_replaces(tmp_path):
+    folder = new_office(tmp_path, f"{TABLE}Ben;{BEN};Verbrauch;{day(2)}\n").folder
+    correction = day_file(tmp_path, day(1), sun=3).rename(tmp_path / "correction.csv")
+    first, second = (day_file(tmp_path, day(n), ben=True) for n in (1, 2))
+
+    def import_files(*files):
+        result = json.loads(run("community", "import", folder, *files, "--json"))
+        repeats = [item["values"] for item in result["findings"] if item["code"] == "repeated_file"]
+        return result["feed_in_wh"], repeats
+
+    assert import_files(first, second) == (32_000, [])
+    assert import_files(first) == (0, [])
+    assert import_files(correction, second) == (24_000, [])
+    admit(folder, f"{TABLE}Ben;{BEN};Verbrauch;{day(1)}\n")
+    warning = {"names": "Sun GmbH", "days": {"first_day": str(day(1)), "last_day": str(day(1))}}
+    assert import_files(first, day_file(tmp_path, day(2), sun=1, ben=True)) == (24_000, [warning])
+    assert import_files(correction) == (24_000, [warning])
+
+
+def test_days_on_which_nobody_holds_a_point_are_noted(tmp_path):
+    office = new_office(
+        tmp_path,
+        f"Name;Zählpunkt;Richtung;von;bis\nSun GmbH;{SUN};Erzeugung;;\n"
+        f"Ada Moser;{ADA};Verbrauch;;{day(2)}\nEva;{ADA};Verbrauch;{day(3)};\n"
+        f"Ben;{BEN};Verbrauch;{day(3)};{day(3)}\n",
+    )
+    result = plan(office, *(day_file(tmp_path, day(n), ben=True) for n in range(1, 5)))
+    notes = [getattr(note, "parameters", {}) for note in result.about_files]
+    assert [(note["names"], note["days"]) for note in notes if "point" in note] == [
+        ("Ben", DayRange(day(1), day(2))),
+        ("Ben", DayRange(day(4), day(4))),
+    ]
+    assert result.left_out == []
