@@ -286,5 +286,6 @@ def test_four_machines_found_a_consortium_and_trade(installed: list[Path], boot:
     server.wait_until(
         lambda: all(read_trades(partner).items() >= trades for partner in partners.values()), 2
     )
-    server.run("gridpact server list")
-    partners["bank"].run("gridpact server list")
+    server.wait_until(lambda: "validator bank" not in server.run("gridpact server list"), 2)
+    partners["bank"].run("gridpact server list; systemctl stop gridpact-node@bank")
+    server.wait_until(lambda: "validator bank" in server.run("gridpact server list"), 2)

@@ -31,6 +31,7 @@ def add(
 
     With options of `community init`, it founds the community at once. A consortium's office gives
     `--name`, `--market`, and one `--validator` for each partner, and gets NAME.genesis.json.
+    The partners reach its validator at the host of `--url`, unless you give `--host`.
 
     For an existing name, it checks the folder, applies the options and starts the services again.
 

@@ -19,6 +19,7 @@ from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.views.office_copy import describe_state, list_statuses
 from gridpact.community.views.questions import list_questions
 from gridpact.core.errors import GridpactError
+from gridpact.node.client.submission import read_peer_status
 from gridpact.node.health.conditions import Monitor
 from gridpact.node.membership.settings import NODE
 from gridpact.node.rpc.node_state import request_node_state
@@ -87,8 +88,15 @@ def _read_writer(folder: Path) -> str:
 
 def _inspect_contents(folder: Path, result: Inspection) -> None:
     is_validator = (folder / NODE).exists()
-    conditions = Monitor(folder).list_conditions(request_node_state(folder)) if is_validator else []
+    node = request_node_state(folder) if is_validator else None
+    conditions = Monitor(folder).list_conditions(node) if is_validator else []
     result.problems += [str(condition.message) for condition in conditions]
+    if node and (peers := read_peer_status(folder)):
+        absent = sorted({*node.voters} - {peers.name, *peers.connected})
+        result.problems += [f"The validator {name} is not connected." for name in absent]
+    if result.problems:
+        command = f"gridpact server run {folder.name} validator doctor {folder.name}"
+        result.problems.append(f"`{command}` gives the remedies.")
     # A validator creates its ledger at its first start.
     if not is_validator or (folder / LEDGER).exists():
         if not is_partner(folder):
