@@ -2,7 +2,8 @@
 
 September 2024 is invoiced by a sharing key, and trading starts on 30 October. Enacted proposals
 have changed the network fee, replaced a validator and named a deputy; one was rejected, and one is
-still open. The partners hold the encrypted copy of the office's records.
+still open. The partners hold the encrypted copy of the office's records. From 0.4.0 on, the deputy
+is also the witness. It has confirmed September, and holds October's values before the office does.
 """
 
 from __future__ import annotations
@@ -20,7 +21,6 @@ from tests.released.community import (
     admit_members,
     at_time,
     create_community,
-    import_readings,
     read_october,
     run,
     run_office,
@@ -29,6 +29,7 @@ from tests.released.community import (
 )
 from tests.support.running_community import Processes
 
+from gridpact.community.governance.pending_readings import read_pending_days
 from gridpact.community.office import MARKET, Office
 from gridpact.community.trading.market_days import list_unbilled_days
 from gridpact.core.model import Phase
@@ -41,6 +42,7 @@ from gridpact.operations.view import read_ledger
 
 OFFICE = "sonnfeld"
 SECOND, THIRD, REMOVED, NEWCOMER = (f"sonnfeld-validators/validator-{n}" for n in (2, 3, 4, 5))
+WITNESS = Path(SECOND).name
 OPEN_PROPOSAL, DEPUTY_PROPOSAL = 4, 5
 TRADED_DAYS = [date(2024, 10, 30), date(2024, 10, 31)]
 LAST_SLOT_S = int(datetime(2024, 10, 31, 23, tzinfo=VIENNA).timestamp())
@@ -108,6 +110,20 @@ def has_deputy_current_copy(folder: Path) -> bool:
     return status["state"] == "current" and status["open_to_deputy"]
 
 
+def are_readings_confirmed(folder: Path) -> bool:
+    with read_ledger(folder / OFFICE / "ledger") as view:
+        return not read_pending_days(view)
+
+
+def read_confirmation(folder: Path, period: str) -> tuple[int, list[str]]:
+    """Return the number of confirmed days that a period's first invoice proves, and by whom."""
+    documents = folder / OFFICE / "documents" / period
+    invoice = json.loads((documents / "issued.json").read_bytes())[0]["documents"][0]
+    path = documents / f"{invoice['number']}.pdf"
+    proved = json.loads(run(folder, "verify", path, "--root", invoice["check_code"], "--json"))
+    return proved["readings"]["confirmed_days"], proved["readings"]["witnesses"]
+
+
 def extract_copy(folder: Path) -> list[str]:
     """Decrypt the deputy's copy, and return the documents in it that equal the office's."""
     with TemporaryDirectory() as scratch:
@@ -126,14 +142,18 @@ def record(folder: Path) -> None:
     market += ("--term", "wait=3d")  # `resume` needs days that become final without their files.
     settings = "sharing_from = 2024-09-24\n"
     with at_time("2024-10-29 10:00"):
-        create_community(folder, *market, "--local-validators", 4, settings=settings)
+        validators = ("--local-validators", 4, "--witness", WITNESS)
+        create_community(folder, *market, *validators, settings=settings)
     (port,) = free_ports("127.0.0.1", 1)
     candidate = ("--name", "validator-5", "--port", port, "--output", "candidate.json")
     run(folder, "community", "candidate", NEWCOMER, *candidate)
     run(folder, "community", "join", NEWCOMER, "--genesis", f"{OFFICE}/genesis.json")
     with run_nodes(folder, "2024-10-29 12:05", OFFICE, SECOND, THIRD, NEWCOMER) as nodes:
         admit_members(folder)
-        import_readings(folder, date(2024, 9, 24), 10)
+        write_readings(folder / "september.csv", date(2024, 9, 24), 10)
+        for home in (SECOND, OFFICE):
+            run(folder, "community", "import", home, "september.csv")
+        nodes.wait_until(lambda: are_readings_confirmed(folder))
         run_office(folder, "close", "2024-09")
         propose = ("proposal", "new", OFFICE)
         run(folder, *propose, "--term", "network_fee=4", "--from", "2024-10-31")
@@ -153,7 +173,9 @@ def record(folder: Path) -> None:
         nodes.wait_until(lambda: is_october_delivered(folder))
         nodes.wait_until(lambda: has_deputy_current_copy(folder))
     write_readings(folder / "october.csv", date(2024, 10, 4), 28)
-    write_expected(folder, resume, copied_files=extract_copy(folder))
+    with at_time("2024-11-01 11:00"):
+        run(folder, "community", "import", SECOND, "october.csv")
+    write_expected(folder, resume, copied_files=extract_copy(folder), witness=WITNESS)
 
 
 def resume(folder: Path) -> dict[str, list[object]]:
@@ -168,5 +190,6 @@ def resume(folder: Path) -> dict[str, list[object]]:
         nodes.wait_until(lambda: list_unbilled_days(Office.open(folder / OFFICE)) == TRADED_DAYS)
         vote(folder, nodes, "approve", OPEN_PROPOSAL, NEWCOMER)
         run_office(folder, "import", "october.csv")
+        nodes.wait_until(lambda: are_readings_confirmed(folder))
         run_office(folder, "close", "2024-10")
     return read_october(folder)

@@ -1,17 +1,19 @@
 """Recorders of a trading community and an organiser's market.
 
-Both have the members of `community.py`, are written through commands only, and have September 2024
-invoiced.
+Both have the members of `community.py`, and September 2024 invoiced. They are written through
+commands, except for a battery's reports.
 """
 
 from __future__ import annotations
 
+import json
 import shutil
 from collections.abc import Callable
-from datetime import date
+from datetime import date, datetime
 from pathlib import Path
 
 from tests.released.community import (
+    VIENNA,
     admit_members,
     at_time,
     create_community,
@@ -21,6 +23,10 @@ from tests.released.community import (
     write_expected,
     write_readings,
 )
+
+from gridpact.community.actions.battery_reports import report_battery
+from gridpact.community.membership.battery_reports import list_battery_reports
+from gridpact.operations.view import read_ledger
 
 TRADING_MEMBERS = """\
 Name;Zählpunkt;Richtung;von;bis;Straße;PLZ;Ort;Anlage (kWp)
@@ -48,6 +54,7 @@ def record_trading(folder: Path) -> None:
     shutil.rmtree(folder / "sonnfeld")
     (folder / "moved").rename(folder / "sonnfeld")
     run_office(folder, "instruct", "Ben Kern", "--set", "sell_above=12")
+    run_office(folder, "instruct", "Ben Kern", "--set", "battery={capacity_kwh=6.4, power_kw=5}")
     run_office(folder, "terms", "network_fee=4", "--from", "2024-10-02")
     run_office(folder, "allowances", "--set", "per_day=2.5")
     run_office(folder, "advance", "2024-10-01")
@@ -55,7 +62,27 @@ def record_trading(folder: Path) -> None:
     run_office(folder, "advance", "2024-10-03")
     run_office(folder, "close", "2024-09")
     write_readings(folder / "october.csv", date(2024, 10, 1), 3)
-    write_expected(folder, resume_trading)
+    report_charge(folder)
+    write_expected(folder, resume_trading, battery=read_battery(folder))
+
+
+def report_charge(folder: Path) -> None:
+    """Report the state of charge of Ben's battery in two slots, as the web server would."""
+    with read_ledger(folder / "sonnfeld/ledger") as view:
+        for hour, percent in ((22, 61.5), (23, 48)):
+            time_s = int(datetime(2024, 10, 2, hour, tzinfo=VIENNA).timestamp())
+            report_battery(folder / "sonnfeld", view, "m2", percent, time_s)
+
+
+def read_battery(folder: Path) -> dict[str, object]:
+    """Return the size of the battery in Ben's instructions, and its states of charge."""
+    battery = json.loads(run_office(folder, "instruct", "Ben Kern", "--json"))["given"]["battery"]
+    reports = list_battery_reports(folder / "sonnfeld", "m2")
+    return {
+        "capacity_kwh": battery["capacity_kwh"],
+        "power_kw": battery["power_kw"],
+        "reports": [[report.at_s, report.charge_permille] for report in reports],
+    }
 
 
 def resume_trading(

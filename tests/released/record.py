@@ -54,6 +54,10 @@ def remove_temporary_files(folder: Path) -> None:
     for pattern in ("*.log", "*lock", "*.sock"):
         for path in folder.rglob(pattern):
             path.unlink()
+    # Git stores no empty folders, so the first test run must not find any either.
+    for path in sorted(folder.rglob("*"), reverse=True):
+        if path.is_dir() and not any(path.iterdir()):
+            path.rmdir()
 
 
 def main(release: Path, parts: list[str]) -> None:

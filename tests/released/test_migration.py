@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import sqlite3
 import subprocess
@@ -49,6 +50,10 @@ def new_schema(tmp_path_factory):
     return read_schema(folder)
 
 
+def list_questions(folder):
+    return [question.id for question in list_timeline_questions(Office.open(folder))]
+
+
 def read_schema(folder):
     """Return the format and the definitions in the stored file, without comments and layout."""
     with closing(sqlite3.connect(folder / "office.sqlite")) as db:
@@ -65,11 +70,13 @@ def test_reading_gives_the_recorded_accounts_and_changes_no_file(folder, expecte
 
 
 @each_office
-def test_a_migrated_folder_asks_nothing_about_its_past(folder):
-    assert list_timeline_questions(Office.open(folder)) == []
+def test_a_migrated_folder_asks_nothing_new_about_its_past(released, folder):
+    path = released / "expected.json"
+    questions = json.loads(path.read_bytes()).get("questions", []) if path.exists() else []
+    assert list_questions(folder) == questions
     record_timeline(Office.open(folder), date(2027, 1, 1))
     assert read_timeline(folder)
-    assert list_timeline_questions(Office.open(folder)) == []
+    assert list_questions(folder) == questions
 
 
 @each_office

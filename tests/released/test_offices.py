@@ -7,8 +7,10 @@ from datetime import datetime
 
 import pytest
 from tests.released import books, consortium, offices
-from tests.released.community import VIENNA, run, run_office
+from tests.released.accounts import read_accounts, read_recorded
+from tests.released.community import VIENNA, at_time, run, run_office
 from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
+from tests.released.target import restore_from_target
 from tests.support.node_runs import advance
 from tests.support.searches import search, sized
 
@@ -57,15 +59,31 @@ def check_september(folder, expected):
 @pytest.mark.parametrize("released", list_recordings("trading"), ids=name_recording)
 def test_trading_community_bills_its_next_month(folder, expected):
     check_september(folder, expected)
+    if "battery" in expected:  # Releases before 0.4.0 have no battery plans.
+        assert offices.read_battery(folder) == expected["battery"]
     assert resume_trading(folder) == expected["october"]
     assert len(audit(folder, expected)["predecessors"]) == 1
 
 
+def check_restore(released, folder, expected):
+    """Restore the encrypted copy, which must have the recorded accounts, documents and question."""
+    with at_time("2025-01-12 09:00"):
+        restore_from_target(folder, expected["recovery_code"])
+        assert books.list_questions(folder) == expected["questions"] == ["correction"]
+    accounts = read_recorded()[name_recording(released)]
+    assert read_accounts(folder / "sonnfeld", accounts["now"]) == accounts
+    for path in released.glob("sonnfeld/documents/*/*.pdf"):
+        assert (folder / path.relative_to(released)).read_bytes() == path.read_bytes()
+    assert books.resume(folder) == expected["october"]
+
+
 @pytest.mark.parametrize("released", list_recordings(*RESUME), ids=name_recording)
-def test_office_bills_its_next_month(released, folder, expected):
+def test_office_bills_its_next_month(released, folder, expected, tmp_path):
     check_september(folder, expected)
     assert RESUME[released.name](folder) == expected["october"]
     audit(folder, expected)
+    if "recovery_code" in expected:  # Only the books have a target, from 0.4.0 on.
+        check_restore(released, copy_private(released, tmp_path / "restored"), expected)
 
 
 @pytest.mark.parametrize("released", list_recordings("consortium"), ids=name_recording)
@@ -76,6 +94,9 @@ def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
         assert consortium.extract_copy(folder) == expected["copied_files"]
         later_proposals[consortium.DEPUTY_PROPOSAL] = "enacted"
     assert consortium.resume(folder) == expected["october"]
+    if witness := expected.get("witness"):  # Releases before 0.4.0 have none.
+        for period, days in (("2024-09", 7), ("2024-10", 31)):
+            assert consortium.read_confirmation(folder, period) == (days, [witness])
     states = consortium.read_states(folder)
     assert states == {1: "enacted", 2: "rejected", 3: "enacted", 4: "enacted"} | later_proposals
     for home in (consortium.OFFICE, consortium.NEWCOMER):
