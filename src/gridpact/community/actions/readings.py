@@ -12,12 +12,12 @@ from gridpact.community.actions.imports.checks import check_import
 from gridpact.community.actions.imports.eda_answers import read_answers
 from gridpact.community.actions.imports.gap_filling import GapFilling, plan_gap_filling
 from gridpact.community.actions.imports.importer import (
-    Import,
     import_of,
     keep_findings,
     require_past,
 )
 from gridpact.community.actions.imports.inbox import InboxReport, process_inbox
+from gridpact.community.actions.imports.types import Import
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from gridpact.community.actions.corrections import note_further_corrections
-from gridpact.community.actions.imports.importer import Import, differences_file
+from gridpact.community.actions.imports.importer import differences_file
+from gridpact.community.actions.imports.types import Import
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import MARKET, Office, command_line
 from gridpact.community.readings.settlement import awaits_files

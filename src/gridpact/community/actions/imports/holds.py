@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from datetime import date
     from pathlib import Path
 
-    from gridpact.community.actions.imports.importer import Import
+    from gridpact.community.actions.imports.types import Import
     from gridpact.community.office import Office
     from gridpact.energy.metering.messages.content import Content
 

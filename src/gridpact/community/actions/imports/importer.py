@@ -6,24 +6,23 @@ from collections import defaultdict
 from dataclasses import replace
 from datetime import date, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from gridpact.community.actions.corrections import Correction, corrections
+from gridpact.community.actions.corrections import corrections
+from gridpact.community.actions.imports.types import Import
 from gridpact.community.actions.imports.unbilled import Unbilled, examine_unbilled
 from gridpact.community.csv_files import csv_bytes
-from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.findings import build_stop
 from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.membership.terms import point_id
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import Task
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.community.readings.amounts import (
     Comparison,
-    DayTotals,
     compare_amounts,
     sum_ledger,
     sum_updates,
@@ -44,9 +43,6 @@ from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import (
     days_with_readings,
-    describe_estimated,
-    describe_incomplete,
-    describe_waiting,
     silent_days,
 )
 from gridpact.community.readings.gross_values import warn_of_gross_values
@@ -54,13 +50,12 @@ from gridpact.community.readings.import_log import hash_file, record_imported
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.operator_points import (
-    OperatorPoints,
     contradictions,
     keep_points,
     points_of,
 )
 from gridpact.community.readings.operator_report import Difference
-from gridpact.community.readings.quality import Marks, describe_ignored, find_marks
+from gridpact.community.readings.quality import Marks, find_marks
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.skipped_days import describe_skipped_days
@@ -72,7 +67,7 @@ from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.metering.folders import describe_skipped, expand_folders
 from gridpact.energy.metering.messages.content import Cause, Content
 from gridpact.energy.metering.messages.files import is_message_file, read_contents
-from gridpact.energy.metering.types import FileFormat, ReadOptions
+from gridpact.energy.metering.types import ReadOptions
 from gridpact.ledger.days.intervals import slot_wh
 
 if TYPE_CHECKING:
@@ -87,106 +82,6 @@ if TYPE_CHECKING:
 
 _NAMES_MAX = 5
 """Number of files that an error lists in full."""
-
-
-class Import(NamedTuple):
-    """Result of comparing meter files with the ledger."""
-
-    days: list[date]
-    """Days with new or changed readings."""
-    taken_wh: int
-    """Total consumption in the new or changed readings; `fed_in_wh` is their total feed-in."""
-    fed_in_wh: int
-    settled: list[date]
-    waiting: dict[date, list[str]]
-    """Names of members without readings, by day."""
-    silent: list[date]
-    """Days without any readings that lie between days with readings."""
-    estimated: dict[date, list[str]]
-    """Names of members whose readings are estimated for the whole day, by day."""
-    marks: Marks
-    """Substitute and provisional values on the files' days, as they will be after the import."""
-    ignored: dict[date, list[str]]
-    """Names of members whose provisional values were ignored in favour of final ones, by day."""
-    about_files: list[str | Message]
-    """Notes on how the files were read, one line per note."""
-    gaps: dict[date, list[str]]
-    """Names of members whose readings are skipped because they are incomplete, by day."""
-    doubts: list[str | Message]
-    """Warnings about other skipped readings and about questionable metering points."""
-    foreign: list[Message]
-    """Warnings about messages that name another energy community."""
-    gross_values: list[Message]
-    """Warnings about values that may need netting. They can be right, so the inbox accepts them."""
-    differences: list[Difference]
-    """Intervals in which the grid operator's allocation differs from the sharing key's."""
-    tasks: list[Task]
-    operator_points: OperatorPoints | None
-    """Metering points in the grid operator's reports; None for other meter files."""
-    changes: list[Correction]
-    """Credits and charges that result for days that were already invoiced."""
-    comparison: Comparison
-    """Each member's new or changed readings beside the usual amount."""
-    shapes: list[Finding]
-    """Findings on the shape of those readings."""
-    totals: DayTotals
-    """The new or changed readings and the estimates, by metering point and day."""
-    replaces: bool
-    """Whether any stored readings change."""
-    awaits_rest: bool
-    """Whether the files are messages with only a part of a member's day."""
-    unknown_age: list[Message]
-    """Warnings about stored readings that may be newer than the messages that change them."""
-    repeats: list[Message]
-    """Warnings about files that were imported before, and that may now undo a correction."""
-    imbalance: list[Message]
-    """Warnings about invoiced days whose allocation the import leaves unbalanced."""
-    span: tuple[date, date] | None
-    """The first and the last day of the files' readings; None if they have none."""
-    formats: Sequence[FileFormat]
-    digests: list[str]
-    """SHA-256 digests of the files."""
-    cancellations: list[Path]
-    """The files with cancellations, among the messages or in another folder's archive."""
-    unbilled: Unbilled
-
-    @property
-    def left_out(self) -> list[str]:
-        """Warnings about skipped or questionable readings."""
-        warnings = *self.doubts, *self.gross_values, *self.comparison.outliers, *self.shapes
-        of_messages = *self.foreign, *self.unknown_age, *self.imbalance
-        return list(map(str, (*warnings, *of_messages, *self.repeats, *self.skipped_days)))
-
-    @property
-    def withholds_format(self) -> bool:
-        """Whether a new format stays unconfirmed, because it may have caused a wrong shape."""
-        is_new = any(item.basis in {"chosen", "detected"} for item in self.formats)
-        return is_new and any(finding.level is Level.CONFIRM for finding in self.shapes)
-
-    @property
-    def skipped_days(self) -> list[Message]:
-        """One sentence per span of days that are skipped because they are incomplete."""
-        return list(describe_incomplete(self.gaps))
-
-    @property
-    def estimates(self) -> list[Message]:
-        """One sentence per span of estimated days."""
-        return list(describe_estimated(self.estimated, self.silent))
-
-    @property
-    def quality(self) -> list[Message]:
-        """Describe the substitute and provisional values."""
-        return [*self.marks.describe(), *describe_ignored(self.ignored)]
-
-    @property
-    def waits(self) -> list[Message]:
-        """One sentence per span of days that cannot be settled yet."""
-        return list(describe_waiting(self.waiting, self.silent))
-
-    @property
-    def corrections(self) -> list[str]:
-        """One sentence per correction of invoiced days."""
-        return list(map(str, self.changes))
 
 
 def import_of(

@@ -19,9 +19,9 @@ from gridpact.community.actions.imports.holds import (
     explain_rejection,
     is_eda_message,
 )
-from gridpact.community.actions.imports.importer import Import
 from gridpact.community.actions.imports.repeats import find_needed
 from gridpact.community.actions.imports.statements import classify_file, examine_statement
+from gridpact.community.actions.imports.types import Import
 from gridpact.community.actions.imports.unbilled import examine_unbilled
 from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.types import Session
