@@ -45,6 +45,19 @@ if TYPE_CHECKING:
     from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
 
 
+def describe_replacements(
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> Iterator[Message]:
+    """Name the members and days whose stored readings are replaced, apart from estimates."""
+    replaced = dict(_list_replaced(office, energies))
+    for first, last, names in _group_by_span(people, energies, replaced):
+        yield Message(
+            "The readings of {names} ({days}) differ from the stored ones, and replace them.",
+            names=", ".join(names),
+            days=DayRange(first, last),
+        )
+
+
 def describe_repeated_tables(
     office: Office,
     people: Sequence[Person],
@@ -66,11 +79,7 @@ def describe_repeated_tables(
             old = read_member_readings(repeated, [item.member for item in people], options)
             updates = find_updates(office, people, old.readings, estimates=True)
             replaced &= set(dict(_list_replaced(office, updates.energies)))
-    names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
-    for (member, day), energy in energies.items():
-        if any((item.point, day) in replaced for item in energy.points):
-            by_day[day].append(names[member])
-    for first, last, own in spans_of(by_day):
+    for first, last, own in _group_by_span(people, energies, replaced):
         # The log has no order, so this must also be true when the correction is repeated.
         yield Message(
             "A file that was imported before replaces the stored readings of {names} ({days}), "
@@ -113,6 +122,19 @@ def describe_unknown_age(
             point=names.get(point, point),
             days=DayRange(min(own), max(own)),
         )
+
+
+def _group_by_span(
+    people: Sequence[Person],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
+    replaced: Collection[tuple[str, date]],
+) -> Iterator[tuple[date, date, list[str]]]:
+    """Return the spans of days with replaced metering points, and the names of their members."""
+    names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
+    for (member, day), energy in energies.items():
+        if any((item.point, day) in replaced for item in energy.points):
+            by_day[day].append(names[member])
+    return spans_of(by_day)
 
 
 def _list_outdated(

@@ -16,11 +16,14 @@ from gridpact.ledger.days.trading import day_prices_key
 
 def check_import(office: Office, plan: Import) -> list[Finding]:
     """Return the findings on a planned import."""
+    # A new file that replaces readings is an ordinary correction, which must not stop `--strict`.
+    replacement_level = Level.CONFIRM if plan.repeats else Level.NOTE
     return [
         *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
         *plan.shapes,
         *plan.unbilled.findings,
         *list_findings("other_community", Level.CONFIRM, plan.foreign),
+        *list_findings("readings_replaced", replacement_level, plan.replacements),
         *list_findings("repeated_file", Level.WARNING, plan.repeats),
         *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
         *list_findings("doubtful_readings", Level.WARNING, plan.doubts),

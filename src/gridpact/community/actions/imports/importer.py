@@ -60,7 +60,11 @@ from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.skipped_days import describe_skipped_days
 from gridpact.community.readings.updates import find_updates, plan_reports
-from gridpact.community.readings.versions import describe_repeated_tables, describe_unknown_age
+from gridpact.community.readings.versions import (
+    describe_repeated_tables,
+    describe_replacements,
+    describe_unknown_age,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
@@ -188,6 +192,9 @@ def import_of(
     history = sum_ledger(office, near=updates)
     comparison = compare_amounts(members, updates, history)
     unknown_age = list(describe_unknown_age(office, members, formats, energies))
+    # Messages state when they were created, so only a table can be older without showing it.
+    has_tables = not all(file_format.delivery for file_format in formats)
+    replacements = list(describe_replacements(office, people, energies)) if has_tables else []
     repeats = list(describe_repeated_tables(office, people, files, options, energies))
     energies |= aligned.stored
     silent = silent_days(office, people, {day for _, day in energies})
@@ -236,6 +243,7 @@ def import_of(
         replaces=_replaces_readings(office, energies),
         awaits_rest=has_partial_days(readings, members, formats),
         unknown_age=unknown_age,
+        replacements=replacements,
         repeats=repeats,
         imbalance=_describe_invoiced_imbalance(office, people, energies),
         span=(readings.days[0], readings.days[-1]),
@@ -282,6 +290,7 @@ def _plan_without_readings(contents: Mapping[Path, Content], unbilled: Unbilled)
         replaces=False,
         awaits_rest=False,
         unknown_age=[],
+        replacements=[],
         repeats=[],
         imbalance=[],
         span=None,

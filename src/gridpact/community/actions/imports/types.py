@@ -75,6 +75,8 @@ class Import(NamedTuple):
     """Whether the files are messages with only a part of a member's day."""
     unknown_age: list[Message]
     """Warnings about stored readings that may be newer than the messages that change them."""
+    replacements: list[Message]
+    """Sentences on the stored readings that tables replace."""
     repeats: list[Message]
     """Warnings about files that were imported before, and that may now undo a correction."""
     imbalance: list[Message]

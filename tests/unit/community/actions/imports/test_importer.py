@@ -89,6 +89,23 @@ def test_a_repeated_file_warns_only_of_the_readings_that_it_replaces(tmp_path):
     assert import_files(correction) == (24_000, [warning])
 
 
+def test_replaced_readings_are_named_and_a_repeated_file_needs_confirmation(tmp_path):
+    folder = new_office(tmp_path, TABLE).folder
+    correction = day_file(tmp_path, day(1), sun=3).rename(tmp_path / "correction.csv")
+    first, saved_again = day_file(tmp_path, day(1)), tmp_path / "saved-again.csv"
+    saved_again.write_bytes(first.read_bytes() + b"\n")
+
+    def import_file(*arguments):
+        result = json.loads(run("community", "import", folder, *arguments, "--json"))
+        findings = (item for item in result["findings"] if item["code"] == "readings_replaced")
+        return [(item["level"], item["values"]["names"]) for item in findings]
+
+    assert import_file(first) == import_file(first) == []
+    assert import_file(correction, "--strict") == [("note", "Sun GmbH")]
+    assert import_file(first, "--dry-run") == [("confirm", "Sun GmbH")]
+    assert import_file(saved_again) == [("note", "Sun GmbH")]
+
+
 def test_days_on_which_nobody_holds_a_point_are_noted(tmp_path):
     office = new_office(
         tmp_path,
