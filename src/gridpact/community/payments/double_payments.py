@@ -4,15 +4,32 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.batches import select_all_batches
+from gridpact.community.database.connection import read_database
 from gridpact.community.findings import Finding, Level
 from gridpact.community.payments.balances import account_items, batches_of, read_attempts
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
+    from collections.abc import Container, Iterator, Sequence
 
+    from gridpact.community.banking import Batch
     from gridpact.community.office import Office
+
+
+def note_replaced_files(office: Office, batches: Sequence[Batch]) -> Iterator[Finding]:
+    """Name the withdrawn files whose payments some planned batches repeat."""
+    with read_database(office.folder) as db:
+        latest = {item.reference: batch for batch in select_all_batches(db) for item in batch.items}
+    earlier = (latest.get(item.reference) for batch in batches for item in batch.items)
+    # The file keeps its path, which scripts may still use, and a download is out of reach anyway.
+    for file in sorted({old.file for old in earlier if old and old.is_withdrawn and old.file}):
+        text = Message(
+            "Do not send the withdrawn file {file} to the bank. The new file repeats its payments.",
+            file=file,
+        )
+        yield Finding("file_replaced", Level.NOTE, text)
 
 
 def check_double_payments(office: Office, references: Container[str]) -> Iterator[Finding]:

@@ -17,9 +17,10 @@ from tests.unit.community.payments.test_accounts import (
 )
 from tests.unit.community.payments.test_batches import crash
 
-from gridpact.community.actions.bookings import book, undo
+from gridpact.community.actions.bookings import book, confirm_refunds, undo
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.banking import BatchItem, batch_of
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of
@@ -138,6 +139,30 @@ def test_a_file_of_an_early_version_has_the_unnamed_batches_of_its_kind_and_day(
     debit, payout = (batch_of(written, due, [BatchItem("RF1", cents, "M-1")]) for cents in (1, -1))
     batches = [debit, payout, replace(debit, file="other.xml"), batch_of(due, due, debit.items)]
     assert [find_batches(name, batches) for name in (COLLECTION, PAYOUT)] == [[debit], [payout]]
+
+
+def test_only_the_next_attempt_names_a_withdrawn_file(june):
+    def list_replaced(day):
+        plan = CreateBankFiles().plan(june, date(2026, 7, day))
+        assert plan.preview.batches
+        return [item.values["file"] for item in plan.findings if item.code == "file_replaced"]
+
+    Run(june, 7, 3)
+    take_back(june, COLLECTION)
+    assert list_replaced(4) == [COLLECTION]
+    book_entries(june, "2026-07-17", (run := Run(june, 7, 4)).entries())
+    book_entries(june, "2026-07-20", run.entries()[:1], "AM04")
+    assert list_replaced(21) == []
+
+
+def test_debits_from_a_withdrawn_file_and_its_replacement_can_be_refunded(june):
+    first = Run(june, 7, 3).entries()
+    take_back(june, COLLECTION)
+    for entries in (first, Run(june, 7, 4).entries()):
+        book_entries(june, "2026-07-17", entries)
+    assert len(list(check_double_payments(june, {name for _, name, _ in first}))) == 2
+    confirm_refunds(june, ["2026-0001", "2026-0003"])
+    assert [cents for cents, _, _ in Run(june, 10, 1).entries("payout")] == [-96, -96]
 
 
 def test_a_payout_from_a_withdrawn_file_and_its_replacement_is_reported(june):
