@@ -65,11 +65,11 @@ LOST_DECISIONS = (
         "decided or withdrawn are open again."
     ),
     Message(
-        "Logins that were removed or got another role. They work as before; change them again."
+        "Logins that were removed or got another role. If they were restored, change them again."
     ),
     Message(
         "Passwords, passkeys, authenticator apps and connected devices that were changed or "
-        "removed. The earlier ones work again, so their owners must change them again."
+        "removed. If the earlier ones were restored, their owners must change them again."
     ),
     Message(
         "Write-offs and locked years. Repeat them. A write-off gets a new date, so tell the "

@@ -54,7 +54,7 @@ class DatedValue(NamedTuple):
 
 @dataclass(frozen=True)
 class SetFirstDay(Action[DatedValue, None]):
-    """Answer from which day a value holds that was changed without a date."""
+    """Set the first day of a value that was changed without a date."""
 
     key: str
     """A key of the settings such as `prices.shared`, or `vat:ID`, `group:ID`, `members.price`."""

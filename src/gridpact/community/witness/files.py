@@ -102,8 +102,8 @@ def import_files(
     with read_ledger(folder / LEDGER) as view:
         if not (is_witness(folder, view) and (time_zone := get_time_zone(view))):
             text = (
-                "is the folder of a partner that the ledger does not name as witness, or that has "
-                "not caught up yet; see `gridpact manual witness`"
+                "is the folder of a partner that its ledger does not name as witness. If it is the "
+                "witness, start its node and let it catch up first; see `gridpact manual witness`"
             )
             raise InputError([Problem(str(folder), text)])
         with open_store(folder) as store, store.transaction(is_kept=not is_dry_run):

@@ -53,7 +53,7 @@ class Printer:
                     yield _printable(f"{row.place} was not executed: {row.text}")
         yield from self.format_questions(report.unmatched)
         for reference in report.kept:
-            yield f"{self._name(reference)} has a payment already. To add another entry:"
+            yield f"{self._name(reference)} has a booked payment. If a further entry pays it too:"
             yield f"  {self._hint('assign')} ID={reference}"
         if report.statements:
             counts = (
