@@ -139,12 +139,19 @@ def test_an_undated_value_reaches_the_days_that_the_answers_name(
 
 
 @pytest.mark.parametrize("key", CHANGES)
-def test_without_an_answer_close_warns_and_the_question_stays(books, key):
+def test_without_an_answer_close_warns_and_a_later_answer_bills_the_difference(books, key):
     change(books, key)
     assert close_december(books) == add_changes(key, days=key != "tariffs.social")
     assert "first_day_missing" in books.codes
     assert raise_code(books.apply, BILL) == {"question_not_open"}
     assert list_ids(books) == [f"first-day:{key}"]
+    # The answer contradicts the invoices: they had the old tariff, but every other new value.
+    first_day, sign = (DAYS[2], 1) if key == "tariffs.social" else (date(2027, 1, 1), -1)
+    books.apply(SetFirstDay(key, first_day))
+    books.apply(BILL)
+    assert books.close("2027-01") == {
+        name: sign * round(cents) for name, cents in CHANGES[key][1].items()
+    }
 
 
 @pytest.mark.parametrize("has_ended", [False, True])
