@@ -216,4 +216,7 @@ def _assign_keys(by_role: Mapping[Role, MeterSeries]) -> dict[str, MeterSeries]:
         keys = {"load": load or imported, "pv": generation}
     else:
         keys = {"import": imported}
+    if (imported or load) and not any(s.energy_wh.any() for s in (export, generation) if s):
+        # With a column of zeros, the home would count as a PV owner and get the common battery.
+        keys |= {"export": None, "pv": None}
     return {key: series for key, series in keys.items() if series}

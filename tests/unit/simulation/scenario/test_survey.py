@@ -102,6 +102,21 @@ def test_each_home_has_its_own_file(tmp_path: Path) -> None:
     assert "duplicates" not in result.contents["scenario.toml"]
 
 
+@pytest.mark.parametrize("columns", [("load_kwh", "generation_kwh"), ("import_kwh", "export_kwh")])
+def test_a_column_of_zeros_is_no_plant(tmp_path: Path, columns: tuple[str, str]) -> None:
+    files = [
+        write(tmp_path, "ada.csv", dict(zip(columns, (home, lambda _: 0), strict=True))),
+        write(tmp_path, "ben.csv", dict(zip(columns, (small, sun), strict=True))),
+    ]
+    result = run_survey(tmp_path, *files)
+    assert sums(result) == {"ada": (kwh(home), NOTHING), "ben": (kwh(small), kwh(sun))}
+    (tmp_path / "new").mkdir()
+    for name, text in result.contents.items():
+        (tmp_path / "new" / name).write_text(text, "utf-8")
+    members = load_scenario(tmp_path / "new" / "scenario.toml").members
+    assert [bool(member.pv_column) for member in members] == [False, True]
+
+
 def test_an_empty_column_does_not_join_homes(tmp_path: Path) -> None:
     columns = ("Consumo_kWh", "Energia_vertida_kWh")
     files = [
