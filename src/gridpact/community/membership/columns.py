@@ -43,7 +43,10 @@ COLUMNS = {
     "price": (("preis", "arbeitspreis", "energiepreis"), ("price",)),
     "street": (("straße", "strasse", "adresse", "anschrift"), ("street", "address")),
     "number": (("hausnummer", "hausnr"), ("house number",)),
-    "postcode": (("plz",), ("postcode", "zip")),
+    "postcode": (
+        ("plz", "postleitzahl"),
+        ("postcode", "zip", "post code", "postal code", "zip code"),
+    ),
     "town": (("ort", "wohnort"), ("town", "city")),
     "country": (("land", "staat", "ländercode"), ("country", "country code")),
     "email": (("e mail", "email", "mail"), ("e mail", "email", "mail")),

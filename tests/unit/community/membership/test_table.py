@@ -49,6 +49,12 @@ def test_a_member_has_several_metering_points(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.parametrize("column", ["post_code", "Postal code", "ZIP code", "Postleitzahl"])
+def test_the_postcode_is_read_under_its_usual_names(tmp_path: Path, column: str) -> None:
+    (huber,) = read(tmp_path, f"Name;{column}\nAnna Huber;3100\n")
+    assert huber.party.post_code == "3100"
+
+
 def test_the_export_of_eegfaktura_is_read(tmp_path: Path) -> None:
     """Its first sheet is about the community, and some columns come twice."""
     path = tmp_path / "export.xlsx"
