@@ -67,7 +67,7 @@ def run(
     typer.echo(f"{counted(len(state.numbers), 'document')} of {period}")
     for path in files:
         typer.echo(f"for the bank: {path}")
-    typer.echo(f"not done completely: {', '.join(undone)}" if undone else str(outcome.summary))
+    typer.echo(f"unfinished steps: {', '.join(undone)}" if undone else str(outcome.summary))
     output.print_documents(
         office,
         state.numbers,
