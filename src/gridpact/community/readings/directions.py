@@ -11,7 +11,7 @@ import numpy as np
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.member_types import key_of
 from gridpact.community.membership.terms import ledger_point_id
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_names
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.types import Flag, MeterSeries
 
@@ -74,7 +74,7 @@ def require_directions(
         text = Message(
             "The messages also have a direction that the member table excludes for {points}. It is "
             "not billed.",
-            points=_join_points(excluded),
+            points=join_names(excluded, NAMED_MAX),
         )
         notes.append(text)
     return replace(data, series=[*data.series, *added], notes=notes), absent
@@ -103,12 +103,8 @@ def describe_absent(absent: Collection[str]) -> Iterator[Message]:
             "The messages have only one direction of {points}, but the member table expects "
             "consumption and feed-in. Wait for the other direction. If there is none, first enter "
             "the only direction in the table.",
-            points=_join_points(points),
+            points=join_names(points, NAMED_MAX),
         )
-
-
-def _join_points(points: Sequence[str]) -> str:
-    return ", ".join(points[:NAMED_MAX]) + (", …" if points[NAMED_MAX:] else "")
 
 
 def _has_energy(office: Office, member: str, point: str, role: Role) -> bool:

@@ -14,7 +14,7 @@ from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.readings.estimates import is_placeholder
 from gridpact.community.readings.gaps import find_market_estimates, spans_of
-from gridpact.core.text.translation import DayRange, Message
+from gridpact.core.text.translation import DayRange, Message, join_names
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.days.types import DayEnergy, DayMarks, energy_key, marks_key, split_marks
 
@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
     from gridpact.ledger.days.types import MarkedEnergy
-
-_NAMES_MAX = 10
 
 
 class Marks(NamedTuple):
@@ -101,7 +99,7 @@ def describe_market_estimates(names: Mapping[date, list[str]]) -> Iterator[Messa
             "market's estimates.",
             count=(last - first).days + 1,
             first=first,
-            names=", ".join(members[:_NAMES_MAX]) + (", …" if members[_NAMES_MAX:] else ""),
+            names=join_names(members),
         )
 
 

@@ -28,7 +28,7 @@ from gridpact.community.readings.message_log import DIGEST_LENGTH
 from gridpact.community.readings.meter_files import PointFinder, read_member_readings
 from gridpact.community.readings.updates import find_updates
 from gridpact.core.errors import InputError
-from gridpact.core.text.translation import DayRange, Message
+from gridpact.core.text.translation import DayRange, Message, join_names
 from gridpact.energy.metering.messages.assembly import read_messages
 from gridpact.energy.metering.messages.files import read_message_file
 from gridpact.energy.metering.profile import Role
@@ -53,7 +53,7 @@ def describe_replacements(
     for first, last, names in _group_by_span(people, energies, replaced):
         yield Message(
             "The readings of {names} ({days}) differ from the stored ones, and replace them.",
-            names=", ".join(names),
+            names=join_names(names),
             days=DayRange(first, last),
         )
 

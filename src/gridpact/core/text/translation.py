@@ -22,7 +22,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import Formatter
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from gettext import NullTranslations
 
     from babel.messages import Catalog
@@ -115,6 +115,15 @@ def join_messages(separator: str, *parts: Parameter) -> Message:
     message = Message(template)
     message.parameters = parameters
     return message
+
+
+def join_names(names: Sequence[str], limit: int = 10) -> str:
+    """Join the first names of a list, so that a message stays short in a large community.
+
+    >>> join_names(["Ada", "Ben"], 2), join_names(["Ada", "Ben", "Eva"], 2)
+    ('Ada, Ben', 'Ada, Ben, …')
+    """
+    return ", ".join(names[:limit]) + (", …" if names[limit:] else "")
 
 
 def verbatim(text: str) -> Message:

@@ -16,11 +16,10 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.payments.other_items import read_opening_balances
 from gridpact.community.views.member_questions import ask_about_terms
 from gridpact.community.views.snapshot import Snapshot
-from gridpact.core.text.translation import DayRange, Message
+from gridpact.core.text.translation import DayRange, Message, join_names
 from gridpact.energy.tables.calendar import days_between
 
 _TABLE = "/office/members/table"
-_NAMES_MAX = 10
 
 
 @get("/launch/switch", sync_to_thread=True)
@@ -83,7 +82,7 @@ def _check_mandates(snapshot: Snapshot, day: date) -> Step:
             "{count} mandates have no known use in the last 36 months: {names}. Export the member "
             "table, fill in “Last direct debit”, and upload it again.",
             count=len(expired),
-            names=", ".join(expired[:_NAMES_MAX] + (["…"] if expired[_NAMES_MAX:] else [])),
+            names=join_names(expired),
         )
     else:
         detail = Message(
