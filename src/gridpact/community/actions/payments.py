@@ -43,7 +43,7 @@ from gridpact.community.payments.cash import (
     record_cash_payment,
 )
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
-from gridpact.community.payments.double_payments import check_double_payments, note_replaced_files
+from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
 from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_member
@@ -311,7 +311,6 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
             *list_left_out(files.left_out),
             *check_unmatched_entries(office),
             *check_batches(office, files.batches, today),
-            *note_replaced_files(office, files.batches),
         ]
         return Plan(files, findings, compute_digest(files.batches), needs_key=False)
 

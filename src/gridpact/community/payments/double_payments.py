@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.batches import select_all_batches
-from gridpact.community.database.connection import read_database
 from gridpact.community.findings import Finding, Level
-from gridpact.community.payments.balances import account_items, batches_of, read_attempts
+from gridpact.community.payments.balances import (
+    account_items,
+    batches_of,
+    read_all_batches,
+    read_attempts,
+)
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 
@@ -20,8 +23,7 @@ if TYPE_CHECKING:
 
 def note_replaced_files(office: Office, batches: Sequence[Batch]) -> Iterator[Finding]:
     """Name the withdrawn files whose payments some planned batches repeat."""
-    with read_database(office.folder) as db:
-        latest = {item.reference: batch for batch in select_all_batches(db) for item in batch.items}
+    latest = {item.reference: batch for batch in read_all_batches(office) for item in batch.items}
     earlier = (latest.get(item.reference) for batch in batches for item in batch.items)
     # The file keeps its path, which scripts may still use, and a download is out of reach anyway.
     for file in sorted({old.file for old in earlier if old and old.is_withdrawn and old.file}):

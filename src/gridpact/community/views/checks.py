@@ -21,6 +21,7 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import read_owners
+from gridpact.community.payments.double_payments import note_replaced_files
 from gridpact.community.payments.manual_payouts import check_manual_payouts
 from gridpact.community.payments.returned_debits import check_new_attempts
 from gridpact.community.payments.statement_balances import list_discrepancies
@@ -113,6 +114,7 @@ def check_batches(office: Office, batches: Sequence[Batch], today: date) -> list
         *check_new_attempts(office, batches, today),
         *check_manual_payouts(office, (item for batch in batches for item in batch.items)),
         *_check(office, members, Counter(), _list_corrected_days(office, bills, members), today),
+        *note_replaced_files(office, batches),
     ]
 
 

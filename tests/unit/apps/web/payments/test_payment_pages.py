@@ -268,6 +268,7 @@ def test_sepa_files_are_created_once_and_can_be_withdrawn(office, june):
     withdrawn = words_of(press(office, office.get(f"{file}/lost"), "Withdraw the file"))
     assert "collection.xml Withdrawn" in withdrawn
     assert "To collect €0.96" in withdrawn
+    assert 'data-finding="file_replaced"' in office.get(f"{PATH}/files").text
     for path in (f"{file}/lost", f"{PATH}/files/office.sqlite", f"{PATH}/entries/E9"):
         assert office.get(path).status_code == 404
 
