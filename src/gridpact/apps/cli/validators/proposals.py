@@ -112,7 +112,7 @@ def new(
     """Make a proposal, which counts as this validator's approval.
 
     It takes effect once more than two thirds of the validators have approved it. Repeat or combine
-    options for changes that must happen together.
+    options for changes that must happen together; some, such as terms, need their own proposal.
 
     Example: `gridpact validator proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
     """
