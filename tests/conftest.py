@@ -9,7 +9,6 @@ from __future__ import annotations
 import gc
 import os
 from collections.abc import Callable, Generator, Iterator
-from contextlib import nullcontext
 from functools import cache, lru_cache, partial
 from pathlib import Path
 from unittest.mock import patch
@@ -23,7 +22,7 @@ from hypothesis.internal.conjecture import providers
 pytest.register_assert_rewrite("tests.support")
 
 from tests.support.forked_starts import IS_FORKED, run_servers, start_by_fork  # noqa: E402
-from tests.support.searches import IS_FULL, sized  # noqa: E402 - only after the registration
+from tests.support.searches import sized  # noqa: E402 - only after the registration
 
 # Elapsed time must not decide a test, so Hypothesis has no deadline and accepts slow generators.
 # A test run is the same for everybody; `make explore` draws other examples each time.
@@ -110,15 +109,6 @@ def _verify_signatures_once() -> Iterator[None]:
 
     verify = lru_cache(2**16)(signature_worker.crypto_sign_open)
     with patch.object(signature_worker, "crypto_sign_open", verify):
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def _reuse_databases() -> Iterator[None]:
-    """Save a fifth of an office test's time. At full size, every connection is a new one."""
-    from tests.support.database_reuse import reuse_databases
-
-    with nullcontext() if IS_FULL else reuse_databases():
         yield
 
 
