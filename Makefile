@@ -26,14 +26,14 @@ SHIPPED := .venv/shipped
 DEBIAN_ROOT ?= .venv/debian
 # Options of dpkg-deb for a package that is only tried. A release uses xz, which takes minutes.
 COMPRESSION ?= -Zzstd -z1
-.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long durations lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface findings pictures translations cometbft ethereum constraints try-oldest package try-package release try-release clean
+.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface findings pictures translations cometbft ethereum constraints try-oldest package try-package release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
 demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
 	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
-test: .venv/.test         ## the quick tests, in minutes; ARGS="tests/unit/ledger" for a folder instead
+test: .venv/.test         ## the main subjects, in about five minutes; ARGS="tests/unit/ledger" for a folder instead
 	$(call RUN_PART,quick) $(ARGS)
 test-services: .venv/.test cometbft ## the tests with real processes and browsers
 	$(PYTEST) -n 2 --part services $(ARGS)
@@ -56,8 +56,6 @@ test-home: .venv/.test $(HOME_PROGRAMS)/.made ## the manual's recipes in real Ho
 	  sh -c 'ip link set lo up && ip route add multicast 224.0.0.0/4 dev lo && exec "$$@"' sh $(BIN)/python -m pytest tests/home/recipes.py $(ARGS)
 test-long: .venv/.test cometbft ## searches and soaks at their full size
 	GRIDPACT_FULL_SEARCH=1 $(PYTEST) -n auto -m "search or hypothesis" $(ARGS)
-durations: test-all       ## record what each test file costs, which decides what `make test` runs
-	$(BIN)/python -m tests.support.suite record
 lint: .venv/.check        ## format, lint, types
 	$(BIN)/ruff format --check && $(BIN)/ruff check
 	$(BIN)/mypy --strict src

@@ -9,6 +9,7 @@ from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
+from tests.released.recordings import list_releases
 from tests.support import suite
 from tests.support.syntax import nodes_of
 
@@ -69,21 +70,29 @@ def test_ci_counts_a_skip_as_a_failure(tmp_path):
         assert ("python -m pytest test_two.py" in result.stdout) == (required == "1")
 
 
-def test_the_quick_part_has_the_essential_and_the_cheapest_files():
-    seconds = {"tests/test_tutorials.py": 8, "tests/test_a.py": 1, "tests/test_b.py": 2}
-    seconds["tests/services/test_c.py"] = 0
-    durations = {file: suite.Duration(cost, 1) for file, cost in seconds.items()}
-    assert list(suite.assign_parts(durations, 10).values()) == [
-        "quick",
-        "quick",
-        "rest",
-        "services",
-    ]
-    assert list(suite.assign_parts(durations, 5).values()) == ["quick", "rest", "rest", "services"]
+@pytest.mark.parametrize(
+    ("file", "case", "part"),
+    [
+        ("unit/community/payments/test_new.py", "", "quick"),
+        ("unit/community/banking/new/test_new.py", "583b1d35", "quick"),
+        ("unit/lab/test_new.py", "", "rest"),
+        ("services/test_new.py", "583b1d35", "services"),
+        ("released/test_offices.py", f"{list_releases()[-1].commit}/books", "quick"),
+        ("released/test_offices.py", "4b147aeb/books", "rest"),
+        ("released/test_migration.py", "f23ebb1a/sharing-payments", "rest"),
+    ],
+)
+def test_a_test_runs_in_the_part_of_its_subject(file, case, part):
+    assert suite.find_part(f"tests/{file}::test_one[{case}]") == part
+    assert part in suite.list_parts(f"tests/{file}")
 
 
-def test_every_essential_pattern_names_a_file():
-    patterns = [pattern for group in suite.ESSENTIAL.values() for pattern in group]
+def test_long_files_start_first():
+    assert suite.rank_file("tests/papers/test_papers.py") < suite.rank_file("tests/a/test_new.py")
+
+
+def test_every_listed_pattern_names_a_file():
+    patterns = [pattern for group in (*suite.QUICK.values(), suite.LONG) for pattern in group]
     assert [pattern for pattern in patterns if not any(TESTS.parent.glob(pattern))] == []
 
 
@@ -94,7 +103,7 @@ def test_the_count_fails_unless_each_collected_test_has_passed_once(tmp_path, mo
     Path("test_one.py").write_text("def test_a(): pass\ndef test_b(): pass\n")
     suite.collect_tests()
     for index, part in enumerate(suite.PARTS):
-        result = {"test_one.py": suite.Duration(0.1, int(index < passed))}
-        suite.write_durations(result, suite.RESULTS / f"{part}.txt")
+        result = {"test_one.py": int(index < passed)}
+        suite.write_counts(result, suite.RESULTS / f"{part}.json")
     with nullcontext() if passed == 2 else pytest.raises(SystemExit):
         suite.check_counts()

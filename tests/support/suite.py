@@ -1,96 +1,136 @@
-"""Divides the test files into three parts, so that each test runs in exactly one.
+"""Divides the tests into three parts, so that each test runs in exactly one.
 
-- `quick` is `make test`: the files of `ESSENTIAL`, and the cheapest others that fit its budget.
+- `quick` is `make test`: the subjects of `QUICK`.
 - `services` has the files that run real processes and browsers, and therefore wait a lot.
 - `rest` has all others.
 
-The choice uses the processor times in `tests/durations.txt`. It is made by file, because the tests
-of a file share their set-up. The first command runs before the parts, and the others after them:
+The first command runs before the parts, and the second after them:
 
     python -m tests.support.suite collect  # count the tests that pytest collects
     python -m tests.support.suite count    # every collected test has passed
-    python -m tests.support.suite record   # rewrite tests/durations.txt
 """
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Mapping
 from fnmatch import fnmatch
+from functools import cache
 from pathlib import Path
-from typing import NamedTuple
 
-DURATIONS = Path("tests/durations.txt")
+from tests.released.recordings import list_recordings, list_releases
+
 RESULTS = Path("out/tests")
-"""Folder in which the last run of each part has left its durations."""
-COLLECTED = RESULTS / "collected.txt"
+"""Folder in which the last run of each part has left its numbers of passed tests."""
+COLLECTED = RESULTS / "collected.json"
 PARTS = ("quick", "services", "rest")
 
-QUICK_BUDGET_S = 150.0
-"""Recorded processor seconds. This leaves room for collection, and for a much slower machine."""
-
-ESSENTIAL = {
-    "the ledger": (
-        "tests/golden/*",
-        "tests/unit/ledger/accounts/*",
-        "tests/unit/ledger/execution/*",
-        "tests/unit/ledger/kernel/*",
-        "tests/unit/ledger/rules/*",
-        "tests/unit/ledger/settlement/*",
+QUICK = {
+    "corrections": (
+        "tests/unit/community/actions/test_timeline.py",
+        "tests/unit/community/actions/test_*correction*.py",
+        "tests/unit/community/actions/test_ended_days.py",
+        "tests/unit/community/actions/test_past_periods.py",
+        "tests/unit/community/actions/issuance/test_cancellation.py",
+        "tests/unit/community/actions/issuance/test_close.py",
+        "tests/unit/community/actions/issuance/test_correction_notes.py",
+        "tests/unit/community/periods/*",
+        "tests/unit/community/tariffs/test_fee*.py",
+        "tests/unit/community/trading/test_correction_previews.py",
+        "tests/unit/apps/web/billing/test_corrections.py",
     ),
-    "every market": (
-        "tests/unit/markets/*/test_market.py",
-        "tests/unit/simulation/runner/test_memory_day.py",
+    "payments": (
+        "tests/unit/community/payments/*",
+        "tests/unit/community/banking/*",
+        "tests/unit/community/books/test_reminders.py",
+        "src/gridpact/community/banking/*",
     ),
-    "the commands": ("tests/unit/apps/cli/test_commands.py",),
+    "the newest release's data": (  # The cases of earlier releases belong to the rest.
+        "tests/released/test_offices.py",
+        "tests/released/test_migration.py",
+        "tests/released/test_released.py",
+        "tests/released/test_community.py",
+        "tests/released/test_live_market.py",
+        "tests/released/test_meter.py",
+        "tests/released/test_names.py",
+    ),
+    "each consensus protocol": (
+        "tests/unit/consensus/*",
+        "tests/simulation/test_raft.py",  # It runs every protocol under faults.
+        "tests/properties/test_quorum.py",
+        "tests/unit/node/cometbft/test_adapter.py",
+    ),
     "the stories of sharing and trading": ("tests/test_tutorials.py",),
     "the story of contracts": ("tests/test_contract_story.py",),
     "the story of the web app": ("tests/unit/apps/web/setup/test_wizard.py",),
+    "every market": (
+        "tests/unit/simulation/runner/test_memory_day.py",
+        "tests/unit/markets/*/test_market.py",
+    ),
+    "the ledger": ("tests/unit/ledger/*", "tests/golden/*"),
+    "the commands": ("tests/unit/apps/cli/test_commands.py",),
 }
-"""Files that `make test` runs whatever they cost, by what they cover."""
+"""The files of `make test` by subject, for about five minutes on two cores. `*` includes `/`."""
 
-_HEADER = "# Processor seconds and number of tests by file. `make durations` writes this file.\n"
+LONG = (
+    "tests/services/test_faults.py",
+    "tests/services/test_rehearsal*.py",
+    "tests/services/test_demo.py",
+    "tests/services/test_trading_week.py",
+    "tests/services/test_contract_story.py",
+    "tests/services/test_engines.py",
+    "tests/services/test_tutorials.py",
+    "tests/services/test_walkthrough.py",
+    "tests/services/test_cometbft*.py",
+    "tests/papers/test_papers.py",
+    "tests/unit/apps/web/test_access.py",
+    "tests/released/*",
+    "tests/unit/community/actions/*",
+)
+"""The files that start first, so that no worker is still busy with one when the others are done."""
 
 
-class Duration(NamedTuple):
-    seconds: float
-    tests: int
+def list_parts(file: str) -> tuple[str, ...]:
+    """Return the parts that have tests of a file, whose path is relative to the repository."""
+    if file.startswith("tests/services/"):
+        return ("services",)
+    if not any(fnmatch(file, pattern) for patterns in QUICK.values() for pattern in patterns):
+        return ("rest",)
+    return ("quick", "rest") if file.startswith("tests/released/") else ("quick",)
 
 
-def read_durations(path: Path) -> dict[str, Duration]:
-    """Return the recorded durations by file, with paths relative to the repository."""
-    rows = (line.split(maxsplit=2) for line in path.read_text("utf-8").splitlines()[1:])
-    return {file: Duration(float(seconds), int(tests)) for seconds, tests, file in rows}
+def find_part(test_id: str) -> str:
+    """Return the one part that runs a test."""
+    file, _, name = test_id.partition("::")
+    parts = list_parts(file)
+    if "rest" in parts and any(commit in name for commit in list_earlier_commits()):
+        return "rest"
+    return parts[0]
 
 
-def write_durations(durations: Mapping[str, Duration], path: Path) -> None:
-    rows = (f"{d.seconds:6.1f} {d.tests:4} {file}\n" for file, d in sorted(durations.items()))
+@cache
+def list_earlier_commits() -> set[str]:
+    """Return the recorded commits other than the newest release."""
+    commits = {path.parent.name for path in list_recordings("names.json", "accounts.json")}
+    return commits - {list_releases()[-1].commit}
+
+
+@cache
+def rank_file(file: str) -> int:
+    """Return a key that sorts the long files before all others."""
+    return next((rank for rank, pattern in enumerate(LONG) if fnmatch(file, pattern)), len(LONG))
+
+
+def read_counts(path: Path) -> Counter[str]:
+    """Return the stored number of tests in each file."""
+    return Counter(json.loads(path.read_bytes()))
+
+
+def write_counts(counts: Counter[str], path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(_HEADER + "".join(rows), "utf-8")
-
-
-def is_essential(file: str) -> bool:
-    return any(fnmatch(file, pattern) for patterns in ESSENTIAL.values() for pattern in patterns)
-
-
-def get_default_part(file: str) -> str:
-    """Return the part of a file without a recorded duration, so that `make test` runs new tests."""
-    return "services" if file.startswith("tests/services/") else "quick"
-
-
-def assign_parts(
-    durations: Mapping[str, Duration], budget_s: float = QUICK_BUDGET_S
-) -> dict[str, str]:
-    """Return the part of each recorded file."""
-    parts = {file: get_default_part(file) for file in durations}
-    candidates = [file for file, part in parts.items() if part == "quick"]
-    for file in sorted(candidates, key=lambda f: (not is_essential(f), durations[f].seconds, f)):
-        budget_s -= durations[file].seconds
-        if budget_s < 0 and not is_essential(file):
-            parts[file] = "rest"
-    return parts
+    path.write_text(json.dumps(counts, indent=0, sort_keys=True), "utf-8")
 
 
 def collect_tests() -> None:
@@ -101,25 +141,19 @@ def collect_tests() -> None:
     if process.returncode:
         sys.exit(lines.split("\n\n", 1)[-1])  # The errors follow the list of tests.
     collected = Counter(line.partition("::")[0] for line in lines.splitlines() if "::" in line)
-    write_durations({file: Duration(0, tests) for file, tests in collected.items()}, COLLECTED)
+    write_counts(collected, COLLECTED)
 
 
 def check_counts() -> None:
     """Exit with an error unless the parts have passed exactly the tests that pytest collects."""
-    collected = Counter({file: row.tests for file, row in read_durations(COLLECTED).items()})
+    collected = read_counts(COLLECTED)
     passed: Counter[str] = Counter()
     for part in PARTS:
-        results = read_durations(RESULTS / f"{part}.txt")
-        passed.update({file: duration.tests for file, duration in results.items()})
+        passed += read_counts(RESULTS / f"{part}.json")
     print(f"pytest collects {collected.total()} tests, and {passed.total()} have run and passed.")  # noqa: T201
     if files := sorted((collected - passed) + (passed - collected)):
         sys.exit(f"The numbers differ in these files: {', '.join(files)}")
 
 
-def record_durations() -> None:
-    results = (read_durations(RESULTS / f"{part}.txt") for part in PARTS)
-    write_durations({file: d for result in results for file, d in result.items()}, DURATIONS)
-
-
 if __name__ == "__main__":
-    {"collect": collect_tests, "count": check_counts, "record": record_durations}[sys.argv[1]]()
+    {"collect": collect_tests, "count": check_counts}[sys.argv[1]]()

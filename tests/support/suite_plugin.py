@@ -1,4 +1,4 @@
-"""The pytest plug-in that runs one part of the suite, times its files and explains failures."""
+"""The pytest plug-in that runs one part of the suite, counts its tests and explains failures."""
 
 from __future__ import annotations
 
@@ -8,8 +8,7 @@ import platform
 import shlex
 import struct
 import sys
-from collections import Counter, defaultdict
-from collections.abc import Generator
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -59,51 +58,30 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         terminalreporter.line(f"{setting}.venv/bin/python -m pytest {part}{shlex.quote(test)}")
 
 
-def read_processor_s() -> float:
-    """Return the processor time of this process and of the children that it has waited for."""
-    return sum(os.times()[:4])
-
-
 class PartRunner:
-    """Collects only the files of one part, and records what they cost."""
+    """Collects only the tests of one part, and counts those that pass."""
 
     def __init__(self, part: str, root: Path) -> None:
-        self._part, self._root = part, root
-        self._recorded = suite.read_durations(root / suite.DURATIONS)
-        self._parts = suite.assign_parts(self._recorded)
-        self._seconds: defaultdict[str, float] = defaultdict(float)
-        self._tests: Counter[str] = Counter()
-        self._processor_s = 0.0
+        self._part = part
+        self._root = root
+        self._passed: Counter[str] = Counter()
 
     def pytest_ignore_collect(self, collection_path: Path) -> bool | None:
         if collection_path.suffix != ".py":
             return None
         file = collection_path.relative_to(self._root).as_posix()
-        return self._parts.get(file, suite.get_default_part(file)) != self._part or None
+        return self._part not in suite.list_parts(file) or None
 
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         """Start with the longest files, so that the workers finish together."""
-        seconds = {file: duration.seconds for file, duration in self._recorded.items()}
-        items.sort(key=lambda item: -seconds.get(item.nodeid.partition("::")[0], 0))
-
-    def pytest_collection_finish(self) -> None:
-        self._processor_s = read_processor_s()
-
-    @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-        """Attach the processor time in a worker; the report carries it to the main process."""
-        report = yield
-        before_s, self._processor_s = self._processor_s, read_processor_s()
-        report.processor_s = self._processor_s - before_s
-        return report
+        items[:] = [item for item in items if suite.find_part(item.nodeid) == self._part]
+        items.sort(key=lambda item: suite.rank_file(item.nodeid.partition("::")[0]))
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        file = report.nodeid.partition("::")[0]
-        self._seconds[file] += getattr(report, "processor_s", 0)  # A crashed worker sends none.
-        self._tests[file] += report.when == "call" and report.passed
+        if report.when == "call" and report.passed:
+            self._passed[report.nodeid.partition("::")[0]] += 1
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if not hasattr(session.config, "workerinput"):
-            measured = {f: suite.Duration(s, self._tests[f]) for f, s in self._seconds.items()}
-            suite.write_durations(measured, self._root / suite.RESULTS / f"{self._part}.txt")
+            suite.write_counts(self._passed, self._root / suite.RESULTS / f"{self._part}.json")
