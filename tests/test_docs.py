@@ -1,4 +1,4 @@
-"""Code that the pages show: it stands in the source, or it runs."""
+"""The manual as it is stored: its links resolve, its reference is current, and its code runs."""
 
 from __future__ import annotations
 
@@ -7,10 +7,14 @@ import asyncio
 import re
 import runpy
 from datetime import date
+from functools import cache
 from pathlib import Path
 from textwrap import dedent
+from urllib.parse import unquote, urlsplit
 
 import pytest
+from markdown_it import MarkdownIt
+from tests.support.clock import move_clock
 from tests.support.community_folder import TODAY, day_file, new_office
 from tests.support.ledger_harness import genesis_with
 from tests.test_architecture import read_sources
@@ -18,7 +22,9 @@ from tests.test_folder_layers import LAYERS as FOLDER_LAYERS
 from tests.test_office_architecture import RANKS as OFFICE_RANKS
 from tests.unit.apps.cli.small_run import call, write_scenario
 from tests.unit.community.banking.books import COMMUNITY, document, member
+from tools.reference.pages import FOLDER, regenerate_parts
 
+from gridpact.apps.manual.parser import read_page
 from gridpact.node import EmbeddedEngine, SimulatedKeys
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -89,7 +95,7 @@ def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
     days = [day_file(tmp_path, date(2026, 11, n)).read_text("utf-8") for n in range(1, 31)]
     rows = [days[0], *(text.partition("\n")[2] for text in days[1:])]
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
+    move_clock(TODAY)
     Path("november.csv").write_text("\n".join(map(str.strip, rows)), "utf-8")
     office.folder.rename("sonnfeld")
     (code,) = examples("reference/python-community.md", "## Bill a month")
@@ -97,6 +103,51 @@ def test_billing_a_month_from_python(tmp_path, monkeypatch, capsys):
         exec(code, {})  # noqa: S102
         printed = capsys.readouterr().out.splitlines()
         assert printed[-2:] == ["2026-0001 Ada Moser 2880", "2026-0002 Sun GmbH -2400"]
+
+
+@cache
+def read_anchors(page: Path) -> set[str]:
+    sections = read_page("", page.read_text("utf-8"), {"": ""}).sections
+    return {section.anchor for section in sections}
+
+
+def list_dead_links(page: Path) -> list[str]:
+    """Return the relative links and images of a page whose file or heading does not exist."""
+    html = MarkdownIt("commonmark").enable("table").render(page.read_text("utf-8"))
+    dead = []
+    for link in re.findall(r'<(?:a|img)\b[^>]* (?:href|src)="([^"]*)"', html):
+        url = urlsplit(unquote(link))
+        if url.scheme:
+            continue
+        target = (page.parent / url.path).resolve() if url.path else page
+        if not target.exists() or (url.fragment and url.fragment not in read_anchors(target)):
+            dead.append(link)
+    return dead
+
+
+def test_every_link_and_anchor_resolves_in_the_stored_files():
+    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("src/**/PROTOCOL.md")]
+    assert {page: dead for page in pages if (dead := list_dead_links(page))} == {}
+
+
+def test_dead_links_are_found(tmp_path):
+    (tmp_path / "b.md").write_text("# B\n## `c`, d\n```\n# code\n```\n")
+    page = tmp_path / "a.md"
+    page.write_text("# A\n[.](#a) [.](b.md#c-d) [.](#b) [.](b.md#code) [.](c.md) ![.](d.png)")
+    assert list_dead_links(page) == ["#b", "b.md#code", "c.md", "d.png"]
+
+
+def test_the_generated_reference_is_up_to_date():
+    pages = {path.name: path.read_text("utf-8") for path in FOLDER.glob("*.md")}
+    stale = [name for name, text in pages.items() if regenerate_parts(text) != text]
+    assert stale == [], "Run `make reference`."
+
+
+def test_regenerating_replaces_stale_text_and_keeps_the_prose():
+    new_part = "Before\n<!-- generated: column-rules -->\nAfter\n"
+    page = regenerate_parts(new_part)
+    assert re.fullmatch(r"(?s)Before\n.*\| Key \|.*\nAfter\n", page)
+    assert regenerate_parts(new_part + page.replace("| Key |", "| Stale |")) == page * 2
 
 
 def test_the_page_of_actions_is_up_to_date():

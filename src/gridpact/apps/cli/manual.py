@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
@@ -14,7 +14,6 @@ from gridpact.core.output_files import list_unhashed, replace_output, require_ou
 
 
 def manual(
-    context: typer.Context,
     page: Annotated[
         str | None,
         typer.Argument(help="Page to show, such as scenario. Omit it to list all pages."),
@@ -27,18 +26,17 @@ def manual(
 
     Example: `gridpact manual meter-files`, `gridpact manual --site out/manual`
     """
-    from gridpact.apps.manual.generated.pages import read_markdown
-    from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages
+    from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages, read_markdown
 
-    pages, cli = manual_pages(), context.find_root().command
+    pages = manual_pages()
     if site is not None:
-        _write_site(pages, cli, site)
+        _write_site(pages, site)
         return
     known = {path.stem.lower(): source for source, path in pages.items() if _is_listed(source)}
     if page is None:
         width = max(map(len, known))
         for name, source in known.items():
-            lines = pages[source].read_text(encoding="utf-8").splitlines()
+            lines = read_markdown(pages[source]).splitlines()
             title = next(line for line in lines if line.startswith("#"))
             sys.stdout.write(f"{name:{width}}  {title.lstrip('# ').rstrip()}\n")
         return
@@ -46,7 +44,7 @@ def manual(
     name = RENAMED_PAGES.get(name, name)
     if name not in known:
         raise InputError([Problem("manual", f"{page!r} is not one of: {', '.join(known)}")])
-    text = read_markdown(known[name], pages[known[name]], cli)
+    text = read_markdown(pages[known[name]])
     if not sys.stdout.isatty():
         sys.stdout.write(text)
         return
@@ -61,13 +59,13 @@ def _is_listed(source: str) -> bool:
     return source.endswith(".md") and not source.startswith(("docs/adr/", "src/"))
 
 
-def _write_site(pages: Mapping[str, Path], cli: Any, folder: Path) -> None:
+def _write_site(pages: Mapping[str, Path], folder: Path) -> None:
     """Write the site into a folder that is new, empty, or holds an earlier site."""
     from gridpact.apps.manual.site import site_of
 
     # Any website has an index.html, but hardly the manual's script.
     require_output_folder(folder, {"manual.js"})
     with replace_output(folder, "site", unlisted=list_unhashed(folder)) as aside:
-        for name, content in site_of(pages, cli).items():
+        for name, content in site_of(pages).items():
             (aside / name).write_bytes(content)
     typer.echo(f"open {folder / 'index.html'}")

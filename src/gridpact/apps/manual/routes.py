@@ -14,8 +14,7 @@ from litestar.params import FromPath
 from litestar.response import Redirect
 from markupsafe import Markup
 
-from gridpact.apps.manual.generated.pages import read_markdown
-from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages
+from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages, read_markdown
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.markdown import convert_markdown
 from gridpact.apps.web.rendering import render
@@ -24,8 +23,6 @@ from gridpact.apps.web.site import Part
 
 _IMAGE_TYPES = {".png": "image/png", ".svg": "image/svg+xml"}
 _RELATIVE_LINK = re.compile(r'<a href="([^":#]+)(?:#[^"]*)?">(.*?)</a>', re.DOTALL)
-_COMMANDS = "docs/reference/commands.md"
-"""Only the command line can generate the sections of this page."""
 
 
 @get("/manual/{name:path}", guards=[only(*Role)], include_in_schema=False, sync_to_thread=True)
@@ -46,12 +43,7 @@ def show_manual(request: WebRequest, name: FromPath[str]) -> Response[Any]:
 
 @cache
 def _convert_page(source: str) -> tuple[str, Markup]:
-    path = manual_pages()[source]
-    if source == _COMMANDS:
-        text = f"{path.read_text('utf-8')}\nRun `gridpact manual commands` for all commands."
-    else:
-        text = read_markdown(source, path, None)
-    title, html = convert_markdown(text)
+    title, html = convert_markdown(read_markdown(manual_pages()[source]))
 
     def unlink_missing(link: re.Match[str]) -> str:
         """Keep only the text of a link to a file of the repository that is not served."""

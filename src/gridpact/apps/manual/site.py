@@ -8,13 +8,11 @@ from dataclasses import replace
 from functools import partial
 from importlib.resources import files
 from pathlib import Path
-from typing import Any
 
 import msgspec
 
-from gridpact.apps.manual.generated.pages import read_markdown
 from gridpact.apps.manual.parser import Page, Section, read_page
-from gridpact.apps.manual.sources import RENAMED_PAGES
+from gridpact.apps.manual.sources import RENAMED_PAGES, read_markdown
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
 
@@ -32,12 +30,11 @@ _CONTENTS_FROM = 3
 """Minimum number of headings for a page to get a table of contents."""
 
 
-def site_of(sources: Mapping[str, Path], cli: Any) -> dict[str, bytes]:
+def site_of(sources: Mapping[str, Path]) -> dict[str, bytes]:
     """Render all files of the site.
 
     Args:
         sources: pages and pictures by their path in the repository.
-        cli: the top-level command group, for the command reference.
 
     Returns:
         Content by file name, all in one folder.
@@ -46,7 +43,7 @@ def site_of(sources: Mapping[str, Path], cli: Any) -> dict[str, bytes]:
     pages, pictures = [], {}
     for source, path in sources.items():
         if source.endswith(".md"):
-            pages.append(read_page(source, read_markdown(source, path, cli), names))
+            pages.append(read_page(source, read_markdown(path), names))
         else:
             pictures[names[source]] = path.read_bytes()
     groups = _collect_groups({page.name: page for page in pages})

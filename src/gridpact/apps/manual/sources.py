@@ -1,12 +1,16 @@
-"""Locate the manual's pages in the repository or in the installed package."""
+"""Locate and read the manual's pages in the repository or in the installed package."""
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
+
+from gridpact.core.files import read_text
 
 _PACKAGE = Path(__file__).parents[2]
 _SHIPPED = _PACKAGE / "manual"
 _SUFFIXES = {".md", ".png", ".svg"}
+_COMMENT = re.compile(r"^<!-- .* -->\n+", re.MULTILINE)
 RENAMED_PAGES = {
     "bilateral": "bilateral-contracts",
     "blocks": "block-orders",
@@ -49,3 +53,8 @@ def manual_pages() -> dict[str, Path]:
         **{f"docs/{path.relative_to(docs).as_posix()}": path for path in files if path != readme},
         **{f"src/gridpact/{path.relative_to(_PACKAGE).as_posix()}": path for path in protocols},
     }
+
+
+def read_markdown(path: Path) -> str:
+    """Return a page without the comments that mark its generated text for contributors."""
+    return _COMMENT.sub("", read_text(path))

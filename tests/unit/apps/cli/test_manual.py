@@ -1,6 +1,5 @@
 """Reading the manual from the command line, and writing it for a browser."""
 
-import re
 import sys
 from pathlib import Path
 
@@ -20,7 +19,8 @@ def test_every_page_is_listed_and_can_be_read():
     assert {"scenario", "meter-files", "results"} <= set(names)
     for name in names:
         page = CliRunner().invoke(app, ["manual", f"docs/{name}.md"])
-        assert re.match(r"(<!-- generated .*\n)?# ", page.stdout)
+        assert page.stdout.startswith("# ")
+        assert "\n<!--" not in page.stdout
 
 
 def test_an_unknown_page_names_the_others():
@@ -116,7 +116,7 @@ def test_http_reference_has_every_api_route():
     assert call("manual", "http-api").out.count("\n## ") == routes > 0
 
 
-def test_a_generated_page_names_the_missing_extra(monkeypatch):
+def test_a_generated_page_needs_no_extra(monkeypatch):
     monkeypatch.delitem(sys.modules, "gridpact.apps.web.api.ledger", raising=False)
     monkeypatch.setitem(sys.modules, "litestar", None)
-    assert "needs the package litestar; install it" in call("manual", "http-api").out
+    assert "## `GET /api/market`" in call("manual", "http-api").out

@@ -190,6 +190,8 @@ def test_completion_offers_options_and_the_commands_of_nested_groups(line, expec
 def read_texts(path):
     """Return a file's text or, of Python source, its strings with their parts joined."""
     text = path.read_text("utf-8")
+    if path.name == "commands.md":
+        return text.partition("## Former spellings")[0]
     if path.suffix != ".py" or "gridpact" not in text:
         return text
     nodes = ast.walk(ast.parse(text))

@@ -7,9 +7,7 @@ from html.parser import HTMLParser
 from pathlib import Path
 
 import pytest
-from typer.main import get_command
 
-from gridpact.apps.cli import app
 from gridpact.apps.manual.parser import read_page
 from gridpact.apps.manual.site import site_of
 from gridpact.apps.manual.sources import manual_pages
@@ -39,7 +37,7 @@ class PageReferences(HTMLParser):
 
 @pytest.fixture(scope="module")
 def site() -> dict[str, bytes]:
-    return site_of(manual_pages(), get_command(app))
+    return site_of(manual_pages())
 
 
 @pytest.fixture(scope="module")

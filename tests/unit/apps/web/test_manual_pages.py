@@ -21,7 +21,9 @@ def test_signed_in_users_can_open_the_linked_pages_and_nothing_else(folder, tmp_
         upgrading = client.get("/manual/how-to/upgrading.md").text
         assert 'href="../reference/community-folder.md#files"' in upgrading
         assert not re.search(r'href="[^"]*CHANGELOG', upgrading)
-        assert "for all commands" in client.get("/manual/reference/commands.md").text
+        commands = client.get("/manual/reference/commands.md").text
+        assert "gridpact community init" in commands
+        assert "&lt;!--" not in commands
         merged = client.get("/manual/reference/file-limits.md", follow_redirects=True)
         assert (merged.status_code, merged.url.path) == (200, "/manual/reference/meter-files.md")
         for name in ("how-to", "%2E%2E/pyproject.toml"):

@@ -1,0 +1,1 @@
+"""Generators of the text in `docs/reference` that is derived from the source."""

@@ -1,0 +1,56 @@
+"""The generated parts of the reference pages, and the comments that mark them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from typer.main import get_command
+
+from gridpact.apps.cli import app
+from gridpact.apps.manual.generated import fields, meter_formats, scenario, transactions
+from gridpact.apps.manual.generated.commands import describe_commands
+from gridpact.apps.manual.generated.http_api import describe_routes
+from gridpact.apps.manual.generated.python_api import describe_member_client, describe_python_api
+from gridpact.apps.manual.generated.settings import (
+    describe_community_settings,
+    describe_instructions,
+    describe_meter_settings,
+)
+
+FOLDER = Path(__file__).resolve().parents[2] / "docs" / "reference"
+_START = re.compile(r"^(<!-- generated: (.+) -->)$", re.MULTILINE)
+"""A line such as `<!-- generated: scenario-keys market -->`: a part's name and its arguments."""
+_END = "<!-- end of the text that `make reference` writes -->"
+_INNER_NAME = re.compile(r"`gridpact\.([a-z_]+\.[\w.]+)`")
+"""A name below a package, which would join the public interface if a page had it in full."""
+_PARTS: dict[str, Callable[..., Iterator[str]]] = {
+    "fields": fields.describe_struct,
+    "scenario-keys": scenario.describe_keys,
+    "kinds": transactions.summarise_kinds,
+    "kind-details": transactions.describe_kinds,
+    "result-codes": transactions.describe_result_codes,
+    "state-keys": transactions.describe_state_keys,
+    "bundled-profiles": meter_formats.describe_bundled_profiles,
+    "profile-keys": meter_formats.describe_profile_keys,
+    "column-rules": meter_formats.describe_column_rules,
+    "commands": lambda: describe_commands(get_command(app)),
+    "community-settings": describe_community_settings,
+    "meter-settings": describe_meter_settings,
+    "python-api": describe_python_api,
+    "member-client": describe_member_client,
+    "standing-instructions": describe_instructions,
+    "http-routes": describe_routes,
+}
+
+
+def regenerate_parts(page: str) -> str:
+    """Return a page with the current text of each part; a new part needs only its first comment."""
+    result, *pieces = _START.split(page)
+    for start, call, following in zip(pieces[::3], pieces[1::3], pieces[2::3], strict=True):
+        name, *arguments = call.split()
+        blocks = (_INNER_NAME.sub(r"`\1`", block) for block in _PARTS[name](*arguments) if block)
+        prose = following.split(_END, 1)[-1]
+        result += "\n\n".join([start, *blocks, _END]) + prose
+    return result
