@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 from tests.released.interface_page import format_page, format_rows, read_record
 from tests.released.names import PAGE
-from tests.released.recordings import list_releases
+from tests.released.recordings import list_recordings
 from tests.released.surface import find_command, list_flags, read_surface
 
 from gridpact.apps.manual.generated.http_api import describe_routes
@@ -39,9 +39,9 @@ def list_missing(released, current):
     return missing
 
 
-@pytest.mark.parametrize("release", list_releases(), ids=lambda release: release.commit)
-def test_nothing_released_has_disappeared(release, current):
-    assert list_missing(read_record(release.commit), current) == []
+@pytest.mark.parametrize("commit", [path.parent.name for path in list_recordings("surface.json")])
+def test_nothing_released_has_disappeared(commit, current):
+    assert list_missing(read_record(commit), current) == []
 
 
 @pytest.mark.parametrize(
