@@ -13,18 +13,25 @@ from gridpact.community.database.manual_rows import (
     insert_manual_row,
     read_manual_rows,
     restore_manual_rows,
+    save_row_text,
 )
 from gridpact.community.membership.directory import payer_named, read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.manual_rows import match_rows
+from gridpact.community.periods.manual_rows import ENERGY_CORRECTION, is_entered, match_rows
+from gridpact.community.views.repeated_corrections import (
+    check_pending_corrections,
+    find_repeated,
+    list_replaced,
+)
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, Money
+from gridpact.core.text.translation import Message, Money, Translator
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.office import Office
+    from gridpact.community.periods.facts import BillingFacts
 
 TEXT_MAX = 100
 CENTS_MAX = 10**8
@@ -93,7 +100,7 @@ class AddManualRow(Action[ManualRow, int]):
             self.period,
             self.has_vat,
         )
-        if row in (other.content for other in facts.manual_rows):
+        if not problems and _is_duplicate(facts, row):
             problems.append(
                 Problem(
                     "text",
@@ -102,23 +109,39 @@ class AddManualRow(Action[ManualRow, int]):
             )
         if problems:
             raise InputError(problems)
-        return Plan(row, member=member, needs_key=False)
+        return Plan(row, check_pending_corrections(facts, row), member=member, needs_key=False)
 
     def apply(self, session: Session, preview: ManualRow) -> ActionOutcome[int]:
-        """Store the row."""
+        """Store the row, in place of the pending correction that it repeats, if any."""
         office = session.office
-        billed = [
-            row for row in get_mode(office).read_facts().billed_rows if row.content == preview
-        ]
+        facts = get_mode(office).read_facts()
+        billed = [row for row in facts.billed_rows if row.content == preview]
         # Version 0.3.0 recovered documents without their rows. Such a line must not bill this one.
-        missing = match_rows(billed, read_manual_rows(office.folder)).unmatched
+        if missing := match_rows(billed, read_manual_rows(office.folder)).unmatched:
+            with write_database(office.folder) as db:
+                restore_manual_rows(db, missing)
+            facts = get_mode(office).read_facts()  # Pending rows may have other ids now.
+        if repeated := find_repeated(facts, preview):
+            # The days stay, so that each keeps its VAT and the books count the amount as energy.
+            with write_database(office.folder) as db:
+                save_row_text(db, repeated, preview.text)
+            summary = Message(
+                "Row {number} takes the place of the pending correction, so the member's next "
+                "document has the amount once.",
+                number=str(repeated[0].id),
+            )
+            return ActionOutcome(repeated[0].id, summary)
+        is_additional = bool(check_pending_corrections(facts, preview))
         with write_database(office.folder) as db:
-            restore_manual_rows(db, missing)
             number = insert_manual_row(db, preview)
-        return ActionOutcome(
-            number,
-            Message("Row {number} will be on the member's next document.", number=str(number)),
-        )
+        summary = Message("Row {number} will be on the member's next document.", number=str(number))
+        if is_additional:  # The browser shows only the summary.
+            summary = Message(
+                "Row {number} will be on the member's next document, in addition to a pending "
+                "correction. Withdraw the row if it corrects the same mistake.",
+                number=str(number),
+            )
+        return ActionOutcome(number, summary)
 
 
 @dataclass(frozen=True)
@@ -132,7 +155,7 @@ class WithdrawManualRow(Action[ManualRow, None]):
     def plan(self, office: Office, today: date) -> Plan[ManualRow]:
         """Find the row."""
         for row in get_mode(office).read_facts().manual_rows:
-            if row.id == self.number and row.days:
+            if row.id == self.number and not is_entered(row):
                 # The days count as corrected, so correcting them back would refund an unbilled row.
                 text = Message(
                     "This row is part of a correction. Correct the value again, or add a row with "
@@ -148,7 +171,27 @@ class WithdrawManualRow(Action[ManualRow, None]):
         raise InputError([Problem(str(self.number), text)])
 
     def apply(self, session: Session, preview: ManualRow) -> ActionOutcome[None]:
-        """Delete the row."""
-        with write_database(session.office.folder) as db:
+        """Delete the row, or bring back the correction whose place it has taken."""
+        office = session.office
+        if preview.days:
+            replaced = list_replaced(get_mode(office).read_facts(), preview)
+            text = Translator(office.settings.language).render(ENERGY_CORRECTION)
+            with write_database(office.folder) as db:
+                save_row_text(db, replaced, text)
+            summary = Message(
+                "Row {number} is withdrawn, and the correction that it replaced is pending again. "
+                "To undo that too, correct the value again.",
+                number=str(preview.id),
+            )
+            return ActionOutcome(None, summary)
+        with write_database(office.folder) as db:
             delete_manual_rows(db, preview.member, preview.id)
         return ActionOutcome(None, Message("Row {number} is withdrawn.", number=str(preview.id)))
+
+
+def _is_duplicate(facts: BillingFacts, row: ManualRow) -> bool:
+    """Return whether the same row was entered before, and is still pending."""
+    if find_repeated(facts, row):  # Two equal corrections may each get their row.
+        return False
+    replaced_cents = sum(other.cents for other in list_replaced(facts, row))
+    return replaced_cents == row.cents or row in (other.content for other in facts.manual_rows)

@@ -25,7 +25,7 @@ class ManualRow(NamedTuple):
     """The invoiced period that the row concerns, if any."""
     has_vat: bool
     days: tuple[date, date] | None = None
-    """The first and last of the ended days whose energy it corrects; None if a person added it."""
+    """The first and last of the ended days whose energy it corrects; None for any other row."""
 
     @property
     def content(self) -> ManualRow:
@@ -42,6 +42,11 @@ def read_manual_rows(db: Connection) -> list[ManualRow]:
 def insert_manual_row(db: Connection, row: ManualRow) -> int:
     """Store a row under a new id, and return that."""
     return _store_row(db, None, row)
+
+
+def save_row_text(db: Connection, rows: Sequence[ManualRow], text: str) -> None:
+    """Give stored rows another text."""
+    db.executemany("UPDATE manual_rows SET text = ? WHERE id = ?", ((text, row.id) for row in rows))
 
 
 def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:

@@ -10,6 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.manual_rows import ManualRow
+from gridpact.core.text.translation import Message, Translator, list_languages
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
 
 UNKNOWN_ROW = "lost"
 """The key of an adjustment that stands for no manual row of the records."""
+ENERGY_CORRECTION = Message("Correction: energy, difference to the invoiced amount")
+"""The text of a row that corrects ended days, until a manual row takes its place."""
 
 
 class RowMatch(NamedTuple):
@@ -41,6 +44,13 @@ def match_rows(rows: Iterable[ManualRow], others: Iterable[ManualRow]) -> RowMat
         else:
             result.unmatched.append(row)
     return result
+
+
+def is_entered(row: ManualRow) -> bool:
+    """Return whether a person has added a row, possibly in place of a correction of ended days."""
+    # The community's language may have changed since the correction.
+    texts = (Translator(language).render(ENERGY_CORRECTION) for language in list_languages())
+    return row.days is None or row.text not in texts
 
 
 def parse_row(member: str, document: Document, line: Line) -> ManualRow | None:

@@ -28,6 +28,7 @@ from gridpact.community.periods.ended_holdings import (
     complete_record,
     list_changed_kinds,
 )
+from gridpact.community.periods.manual_rows import ENERGY_CORRECTION
 from gridpact.community.periods.series import Series
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
@@ -218,7 +219,7 @@ def _plan_rows(
     """Add a row for each member, period and VAT rate of the ended days."""
     settings = facts.office.settings
     translator = Translator(settings.language, settings.country)
-    text = translator.gettext("Correction: energy, difference to the invoiced amount")
+    text = translator.render(ENERGY_CORRECTION)
     groups: dict[tuple[str, Series], list[date]] = defaultdict(list)
     for series, day in sorted({*ended.net_nano, *ended.unknown}):
         if facts.has_parties(series):

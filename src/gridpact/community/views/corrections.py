@@ -13,6 +13,7 @@ from gridpact.community.periods.agreed_fees import get_configured_fees
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import ENERGY_KINDS, KINDS
 from gridpact.community.periods.facts import BillingFacts
+from gridpact.community.periods.manual_rows import is_entered
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.series import Series
 
@@ -83,13 +84,12 @@ def iterate_waiting_energy(
 def list_waiting_rows(office: Office, party: str = "") -> list[PendingCorrection]:
     """Return the rows of `iterate_adjustments` with their members' names."""
     facts = get_mode(office).read_facts()
+    entered = {str(row.id): row.id for row in facts.manual_rows if is_entered(row)}
     return [
         PendingCorrection(
             *(series.member, facts.people[series.member].member.name, series.kind, series.issuer),
             *(row.what, adjustment.period, round_to_cents([row.amount_nano])[0]),
-            int(adjustment.key)
-            if adjustment.kind == "manual" and not adjustment.is_energy
-            else None,
+            entered.get(adjustment.key) if adjustment.kind == "manual" else None,
         )
         for series, row in iterate_adjustments(facts, party)
         if (adjustment := row.adjustment)

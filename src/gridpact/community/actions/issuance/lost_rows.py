@@ -65,7 +65,15 @@ class RowChanges:
     def _restore(self, rows: Sequence[ManualRow]) -> None:
         # An equal row that waits is from the backup, or was entered again. It gets the document's
         # id, so that the draft of a lost replacement has the right hash.
-        self._deleted += match_rows(self._facts.manual_rows, rows).matched
+        waiting = match_rows(self._facts.manual_rows, rows)
+        self._deleted += waiting.matched
+        # A manual row may have taken a correction's place since the backup, with another text.
+        billed = {row._replace(text="") for row in match_rows(rows, waiting.matched).unmatched}
+        self._deleted += (
+            row
+            for row in waiting.unmatched
+            if row.days and row._replace(text="", days=None) in billed
+        )
         self._added += rows
 
     def _withdraw(
