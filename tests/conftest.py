@@ -21,6 +21,10 @@ from hypothesis.internal.conjecture import providers
 
 pytest.register_assert_rewrite("tests.support")
 
+from tests.support.clock import restore_clock, start_clock  # noqa: E402
+
+start_clock()  # before any module reads the date, and before `forked_starts` reads PYTHONPATH
+
 from tests.support.forked_starts import IS_FORKED, run_servers, start_by_fork  # noqa: E402
 from tests.support.searches import sized  # noqa: E402 - only after the registration
 
@@ -74,6 +78,13 @@ def pytest_collect_file(
     if collectors and b">>>" not in file_path.read_bytes():
         return [c for c in collectors if not isinstance(c, DoctestModule)]
     return collectors
+
+
+@pytest.fixture(autouse=True)
+def _clock() -> Iterator[None]:
+    """Undo a test's moves of the clock. It is never reset, as shared ledgers would be ahead."""
+    with restore_clock():
+        yield
 
 
 @pytest.fixture(autouse=True)

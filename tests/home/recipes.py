@@ -13,6 +13,7 @@ from tests.services.test_meter import broker  # noqa: F401 - a fixture
 from tests.services.test_trading_meter import is_serving, start
 from tests.support import weak_feeder
 from tests.support.battery_street import found_sunny_street
+from tests.support.clock import use_system_clock
 from tests.support.home_battery import (
     CAPACITY_KWH,
     EFFICIENCY,
@@ -37,6 +38,12 @@ from gridpact.operations.agents.controller import Mode, compute_setpoints_wh
 
 BATTERY, SETPOINT = "number.battery_power", "sensor.gridpact_meter_battery_setpoint"
 MODE = "sensor.gridpact_meter_battery_mode"
+
+
+@pytest.fixture(autouse=True)
+def _system_clock():
+    """Home Assistant and EMHASS have the system's time."""
+    use_system_clock()
 
 
 @pytest.fixture

@@ -21,6 +21,7 @@ from tests.package.machines import Machine, create_bridge
 from tests.released import recordings
 from tests.released.community import read_october
 from tests.services import test_walkthrough as walkthrough
+from tests.support.clock import use_system_clock
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.keyboard_user import KeyboardUser
 from tests.support.waiting import HANG_S
@@ -42,6 +43,12 @@ with read_ledger(pathlib.Path(sys.argv[1])) as view:
 """
 
 Boot = Callable[[str, list[Path]], Machine]
+
+
+@pytest.fixture(autouse=True)
+def _system_clock():
+    """The booted machines have the system's time."""
+    use_system_clock()
 
 
 @pytest.fixture(scope="module")

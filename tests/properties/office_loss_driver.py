@@ -14,7 +14,7 @@ from collections import Counter
 from concurrent.futures import Executor, Future
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from datetime import date, datetime, time, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from unittest.mock import patch
 
 from nacl.pwhash import argon2id
@@ -23,9 +23,10 @@ from tests.properties import office_model as model
 from tests.properties.office_contract_driver import MarketSequence
 from tests.properties.office_driver import Sequence, fake_pdf, run_seeds
 from tests.properties.office_trading_driver import TradingSequence
+from tests.support.clock import freeze_clock, restore_clock
+from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 
 from gridpact import Community
-from gridpact.community import clock
 from gridpact.community.actions import bookings, reminder_letters
 from gridpact.community.actions.backups.copier import finish_copy
 from gridpact.community.actions.backups.restoration import stage_copy
@@ -126,15 +127,15 @@ class Loss:
         """Set the date, watch the writes to the target, and spare the typesetting of reminders."""
         write = FolderStorage.write
 
-        def read_time(office, _=None):
-            return datetime.combine(today or self.today, time(9), office.settings.zone)
-
         with (
-            patch.object(clock, "now", read_time),
+            restore_clock(),
+            date_rehearsals_by_wall_clock(),
             patch.object(reminder_letters, "write_pdf", lambda _, letter: fake_pdf(letter)),
             patch.object(store, "ThreadPoolExecutor", InlineExecutor),
             patch.object(FolderStorage, "write", lambda *call: self.write_to_target(write, *call)),
         ):
+            # SEPA files state their time, and those of two folders are compared.
+            freeze_clock(datetime.combine(today or self.today, time(8), UTC).timestamp())
             yield
 
     def write_to_target(self, write, storage, path, data):

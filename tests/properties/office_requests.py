@@ -1,12 +1,12 @@
 """Repeated and overlapping requests to a community, for the random sequences of `office_driver`."""
 
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, time
 from random import Random
-from unittest.mock import patch
+
+from tests.support.clock import clock_at
+from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 
 from gridpact import Community
-from gridpact.community import clock
 from gridpact.community.actions.members import EditMember
 from gridpact.community.membership.fields import format_member
 from gridpact.community.modes.lookup import get_mode
@@ -41,11 +41,8 @@ class Clients:
         def attempt(program, request_id):
             return request_id, program.apply(requests[request_id], request_id=request_id)
 
-        def read_time(office, _=None):
-            return datetime.combine(today, time(9), office.settings.zone)
-
         logged = len(self.programs[0].list_history())
-        with patch.object(clock, "now", read_time), ThreadPoolExecutor(3) as pool:
+        with clock_at(today), date_rehearsals_by_wall_clock(), ThreadPoolExecutor(3) as pool:
             receipts = list(pool.map(attempt, *zip(*attempts, strict=True)))
         results = []
         for request_id in requests:

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, sync_playwright
+from tests.support.clock import use_system_clock
 from tests.support.forked_starts import HASH_SEEDS, IS_FORKED, Fork, run_servers, start_by_fork
 from tests.support.waiting import HANG_S, extend_deadlines
 
@@ -27,6 +28,7 @@ ONE_WAY_MS = 25
 @pytest.fixture
 def cometbft() -> None:
     """Skip the test unless the CometBFT binary is available; `make cometbft` builds it."""
+    use_system_clock()  # CometBFT dates the blocks.
     try:
         find_program()
     except InputError as error:

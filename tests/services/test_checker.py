@@ -15,7 +15,6 @@ from multiprocessing import get_context
 from pathlib import Path
 from random import Random
 from threading import Thread
-from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace
@@ -25,9 +24,11 @@ from tests.released.recordings import list_recordings
 from tests.support import corrected_invoices, seller_invoices, witnessed_invoices
 from tests.support import trading_invoices as trading
 from tests.support.archived_community import archive_november
+from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, SUN, SUNS, TODAY, join, month, new_office
 from tests.support.document_forgeries import FORGERIES, Sent, page_with
 from tests.support.folder_templates import copy_office
+from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.test_billing_calendar import make_office, run_close, set_billing
@@ -213,7 +214,7 @@ def correct_november(home: Path, mode: str) -> list[tuple[Path, str]]:
     elif mode == "sharing":
         table = f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;30.11.2026\n"
         join(office, f"{table}Sun GmbH;{SUN};Erzeugung;30.11.2026\n")
-    with patch("gridpact.community.clock.today", lambda *_: trading.JANUARY):
+    with clock_at(trading.JANUARY), date_rehearsals_by_wall_clock():
         facts = [item.fact for item in list_differences(Office.open(folder), PERIOD)]
         community.apply(CorrectPeriod(PERIOD, facts))
         community.apply(AddManualRow("m1", -120, "Refund", PERIOD))

@@ -20,6 +20,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
+from tests.support.clock import clock_at
 from tests.support.community_folder import (
     ADA,
     BOOKED,
@@ -68,8 +69,7 @@ TABLE = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Er
 
 def run(arguments: list[str]) -> None:
     """Run a command to completion, with the clock set to December."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
+    with clock_at(BOOKED):
         result = CliRunner().invoke(app, ["community", *arguments])
     if result.exception is not None:
         raise result.exception

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from tests.support.clock import use_system_clock
 from tests.support.searches import search, sized
 from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 
@@ -32,6 +33,7 @@ def _available_engines() -> list[str]:
 
 @search
 def test_a_day_has_the_same_market_root_on_every_engine(tmp_path: Path) -> None:
+    use_system_clock()  # CometBFT dates its blocks.
     # The time is spent in rounds of consensus, whose number follows the slots.
     text = SCENARIO.replace("slot_length_s = 3600", f"slot_length_s = {sized(6, 1) * 3600}")
     scenario = write_scenario(tmp_path, text)

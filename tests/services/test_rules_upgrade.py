@@ -91,7 +91,7 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
     second, third, old = sorted(locate_local_validators(office).iterdir())
     command = [sys.executable, "-m", "gridpact"]
     environment = dict(os.environ)
-    monkeypatch.setenv("PYTHONPATH", str(write_next_release(tmp_path / "next")))
+    monkeypatch.setenv("PYTHONPATH", str(write_next_release(tmp_path / "next")), prepend=os.pathsep)
 
     def propose(*arguments):
         line = [*command, "proposal", *map(str, arguments)]

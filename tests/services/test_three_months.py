@@ -12,10 +12,10 @@ from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from email import message_from_bytes
 from email.policy import SMTP
-from itertools import count
 from pathlib import Path
 
 import pytest
+from tests.support.clock import START
 from tests.support.community_folder import new_office
 from tests.support.daemons import DOMAIN, find_free_port, run_daemon, run_proxy, run_smtp_server
 from tests.support.imap_server import HOST, PASSWORD, run_imap_server
@@ -28,18 +28,15 @@ from tests.unit.community.banking.test_sepa import checked
 
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
-from gridpact.community.banking.business_days import is_too_early, roll_forward
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.issue_log import issued_documents
 
-YEAR = next(
-    year
-    for year in count(datetime.now(ZONE).year + 1)
-    # Easter can move April's debits beyond the 14 days that banks accept, which delays their file.
-    if not is_too_early(roll_forward(date(year, 4, 17)), date(year, 4, 3))
-)
-"""The story lies ahead, because a ledger's time never runs backwards."""
+YEAR = START.year + 2
+"""The story lies ahead, because a ledger's time never runs backwards.
+
+In 2028, Easter would move April's debits beyond the 14 days that banks accept.
+"""
 MEMBERS = [f"member{number}" for number in range(1, 21)]
 POINTS = {f"AT{number:031}": number > 17 for number in range(1, 21)}
 """Whether each member's metering point feeds in."""

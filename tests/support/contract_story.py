@@ -31,13 +31,11 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from csv import DictReader
-from dataclasses import replace
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from itertools import product
 from pathlib import Path
 from typing import NamedTuple
-from unittest.mock import Mock
 
 import pytest
 from pypdf import PdfReader
@@ -48,6 +46,7 @@ from tests.services.test_walkthrough import (
     preview_readings,
     write_table,
 )
+from tests.support.clock import ClockDate
 from tests.support.document_forgeries import Sent
 from tests.support.document_rules import broken_rules
 from tests.support.http_user import HttpUser
@@ -114,23 +113,21 @@ OWED = {ROSA: "3.00", ADA: "88.44", BEN: "19.20", CYD: "3.00"}
 class Server:
     """The application of an empty folder, on a day that the test sets."""
 
+    today = ClockDate()
+
     def __init__(self, home: Path) -> None:
         self.home, self.today = home, date(2026, 4, 20)
         self.wizard, self.sites = Wizard(home / "roof"), []
         self.app = SetupApp(self.wizard, ALL_HOSTS, self._open_app)
 
-    def read_clock_s(self) -> int:
-        return int(datetime.combine(self.today, time(10), UTC).timestamp())
-
     def _open_app(self, key):
-        self.sites.append(replace(open_site(self.wizard.folder, key), now_s=self.read_clock_s))
+        self.sites.append(open_site(self.wizard.folder, key))
         return make_app(self.sites[0], ALL_HOSTS)
 
 
 @pytest.fixture
-def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
+def server(tmp_path: Path) -> Iterator[Server]:
     server = Server(tmp_path)
-    monkeypatch.setattr("gridpact.apps.web.setup.wizard.time", Mock(time=server.read_clock_s))
     yield server
     for site in server.sites:
         site.accounts.close()

@@ -1,11 +1,10 @@
 """The community of `sepa_office` with a folder as its target, on a day that the test sets."""
 
-import time
 from contextlib import closing, contextmanager
-from datetime import UTC, date, datetime, timedelta
-from types import SimpleNamespace
+from datetime import date, timedelta
 
 import pytest
+from tests.support.clock import ClockDate
 from tests.support.folder_templates import copy_office
 from tests.support.sepa_office import build_office
 
@@ -44,18 +43,14 @@ def build_with_june(parent):
 class CopiedOffice:
     """The folder `parent/c` with its target `parent/disk`, on 3 July 2026 at first."""
 
-    def __init__(self, parent, monkeypatch, build=build_with_code, *arguments):
-        self.parent, self.disk, self.today = parent, parent / "disk", date(2026, 7, 3)
-        clock = SimpleNamespace(time=self._read_time_s, monotonic=time.monotonic, sleep=time.sleep)
-        for module in ("community.clock", "node.office_copy.store"):
-            monkeypatch.setattr(f"gridpact.{module}.time", clock)
-        monkeypatch.setattr("gridpact.community.actions.backups.target_copier.time", clock)
+    today = ClockDate()
+
+    def __init__(self, parent, build=build_with_code, *arguments):
+        self.parent, self.disk = parent, parent / "disk"
+        self.today = date(2026, 7, 3)
         self.folder = copy_office(build, parent, *arguments).folder
         self.code, self.target = (parent / "code.txt").read_text(), Target(str(self.disk))
         self.apply(ChooseTarget(self.target))
-
-    def _read_time_s(self):
-        return datetime(*self.today.timetuple()[:3], 10, tzinfo=UTC).timestamp()
 
     def apply(self, action, folder=None):
         """Apply an action, and return the codes of its findings."""

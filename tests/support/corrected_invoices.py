@@ -8,8 +8,8 @@ from __future__ import annotations
 from datetime import date
 from itertools import product
 from pathlib import Path
-from unittest.mock import patch
 
+from tests.support.clock import clock_at
 from tests.support.community_folder import (
     ADA,
     SUN,
@@ -48,7 +48,7 @@ def invoice_two_months(parent: Path) -> Office:
 
 
 def apply(office: Office, action) -> None:
-    with patch("gridpact.community.clock.today", lambda *_: date(2026, 12, 10)):
+    with clock_at(date(2026, 12, 10)):
         Community(office.folder).apply(action)
 
 

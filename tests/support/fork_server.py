@@ -18,6 +18,7 @@ from functools import partial
 from importlib import import_module
 from pathlib import Path
 
+from tests.support.clock import inherit_clock
 from tests.support.forked_starts import (
     MESSAGE_BYTES_MAX,
     PR_SET_PDEATHSIG,
@@ -113,6 +114,7 @@ def _run(request: Request) -> None:
     os.chdir(request.folder)
     os.environ.clear()
     os.environ.update(request.environment)
+    inherit_clock()
     if request.arguments[0] == "-m":
         sys.argv, sys.path[0] = request.arguments[1:], request.folder
         runpy.run_module(sys.argv[0], run_name="__main__", alter_sys=True)

@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import time
 from contextlib import contextmanager, suppress
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from imaplib import IMAP4_SSL
 from ipaddress import ip_address
 from pathlib import Path
@@ -19,6 +19,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from tests.support.clock import read_system_time
 from tests.support.waiting import HANG_S
 
 from gridpact.node.runtime.ports import free_ports
@@ -154,7 +155,7 @@ def run_imap_server(*users):
 
 
 def _make_certificate():
-    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
+    key, now = ec.generate_private_key(ec.SECP256R1()), read_system_time()
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "IMAP server of a test")])
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1)
     builder = builder.not_valid_before(now - timedelta(1)).not_valid_after(now + timedelta(1))

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 from unittest.mock import patch
 
 from tests.support import trading_invoices
+from tests.support.clock import move_clock
 from tests.support.copy_exchange import exchange_copies
 from tests.support.sepa_office import configure
 from tests.support.trading_community import admit, day, init, run
@@ -51,8 +52,7 @@ class Partners:
             (folder / LEDGER).symlink_to(self._ledger)
         monkeypatch.setattr(status, "NODE", CANDIDATE)
         monkeypatch.setattr(office_copy, "runs_by_itself", lambda _: True)
-        self._waited_s, self._today = 0, store.read_today()
-        monkeypatch.setattr(store, "read_today", lambda: self._today)
+        self._waited_s = 0
         clock = SimpleNamespace(time=time.time, monotonic=lambda: self._waited_s, sleep=self._wait)
         for module in (copier, newest_copy):
             monkeypatch.setattr(module, "is_listening", lambda _: True)
@@ -72,7 +72,7 @@ class Partners:
 
     def pass_days(self, count):
         """Advance the calendar by which generations are kept, and let the validators see that."""
-        self._today += timedelta(count)
+        move_clock(store.read_today() + timedelta(count))
         self.exchange()
 
     def adopt(self, *options):

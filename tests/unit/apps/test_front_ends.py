@@ -12,6 +12,7 @@ from unittest.mock import patch
 import pytest
 from tests.support import community_folder, front_end_steps, seller_invoices, trading_invoices
 from tests.support.accountant_books import REVERSE_CHARGE_KEYS, compare_with_books
+from tests.support.clock import freeze_clock
 from tests.support.front_ends import open_front_end
 from tests.support.mail_server import PASSWORD, USER
 from tests.support.mailbox_cases import MemoryFolder, build_mail, set_eda
@@ -662,8 +663,7 @@ def original(built, tmp_path, monkeypatch, mail_server):
     # The server would otherwise fetch e-mail before the user does, and write to the treasurer.
     monkeypatch.setattr(InboxWatcher, "fetch_mail", lambda *_: None)
     monkeypatch.setattr(RunWatcher, "poll", lambda *_: None)
-    read_time = clock.now
-    monkeypatch.setattr(clock, "now", lambda office, _=None: read_time(office, NOON_S))
+    freeze_clock(NOON_S)
     monkeypatch.setattr(payments, "prepare", prepare_real_files)
     # Typesetting takes most of the time, and all front ends share it.
     for module in ("periods.pdf_files", "actions.reminder_letters"):

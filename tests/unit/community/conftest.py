@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.community_folder import BOOKED, new_office
 from tests.support.folder_templates import copy_office
 
@@ -12,7 +13,7 @@ from gridpact.community.office import Office
 
 
 @pytest.fixture
-def office(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Office:
-    """In December, whatever the clock says."""
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
+def office(tmp_path: Path) -> Office:
+    """A new community, with the clock in December."""
+    move_clock(BOOKED)
     return copy_office(new_office, tmp_path)

@@ -6,6 +6,7 @@ from datetime import date
 
 import pytest
 from tests.support import contract_market, trading_community
+from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, join, new_office, take
 
 from gridpact import Community
@@ -39,8 +40,8 @@ TABLE = (
 
 
 @pytest.fixture(autouse=True)
-def _in_december(monkeypatch):
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
+def _in_december():
+    move_clock(TODAY)
 
 
 def write_readings(office, days, kwh):

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
+from tests.support.clock import move_clock
 from tests.support.community_folder import (
     ADA,
     BEN,
@@ -265,8 +266,8 @@ def test_the_status_names_days_that_wait(office: Office) -> None:
     ]
 
 
-def test_the_commands_say_what_they_do(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
+def test_the_commands_say_what_they_do(tmp_path: Path) -> None:
+    move_clock(TODAY)
     (tmp_path / "m.csv").write_text(TABLE, encoding="utf-8")
     path = day_file(tmp_path, FIRST)
     folder = str(tmp_path / "c")

@@ -228,10 +228,12 @@ def test_a_statement_is_booked_with_a_warning_while_the_node_is_down(folder, mon
     do(folder, ClosePeriod("2026-06"))
     invoice, before = issued_documents(Office.open(folder))[0].document, read_balances(folder)
     amount = f"{invoice.total_cents / 100:.2f}".replace(".", ",")
-    monkeypatch.setattr("gridpact.community.clock.today", lambda _: date(2026, 12, 11))
+    path = folder.parent / "bank.csv"
+    row = f"{invoice.issued:%d.%m.%Y};{invoice.reference};{amount}"
+    path.write_text(f"Buchungsdatum;Text;Betrag\n{row}\n", "utf-8")
     with monkeypatch.context() as patch:
         patch.setattr("gridpact.community.ledger_cache.send", fail)
-        outcome = do(folder, BookPayments([statement(folder.parent, (invoice.reference, amount))]))
+        outcome = do(folder, BookPayments([path]))
         assert "ledger_behind" in {finding.code for finding in outcome.findings}
         assert len(outcome.result.changes) == 1
         with pytest.raises(NodeDownError):

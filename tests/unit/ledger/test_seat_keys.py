@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 from tests.support import governance
+from tests.support.clock import freeze_clock
 from tests.support.ledger_harness import (
     OPERATOR,
     VALIDATORS,
@@ -34,7 +35,6 @@ from gridpact.node.cometbft.messages import (
     Validator,
     ValidatorUpdate,
 )
-from gridpact.node.engine import clock
 from gridpact.node.guard.report import read_report
 from gridpact.node.protobuf.types import PublicKey
 from gridpact.node.replica.proposal_checks import ProposalChecks
@@ -118,8 +118,8 @@ def test_validators_vote_only_under_the_ledgers_keys(payload, label, subject) ->
     assert fed == [Judged(1, subject)]
 
 
-def test_cometbft_charges_a_duplicate_vote_to_the_key_that_signed_it(tmp_path, monkeypatch):
-    monkeypatch.setattr(clock, "read_wall_s", lambda: 0.0)
+def test_cometbft_charges_a_duplicate_vote_to_the_key_that_signed_it(tmp_path):
+    freeze_clock(0.0)
     bench = make_bench()
     bench.application.engine = engine_of(bench.genesis, "cometbft")
     node, folder = Dialogue(tmp_path, bench), tmp_path / "signer"
@@ -154,8 +154,8 @@ def test_cometbft_charges_a_duplicate_vote_to_the_key_that_signed_it(tmp_path, m
     assert stored == [key(OWN).public, b"", current]
 
 
-def test_cometbft_counts_the_new_key_one_block_later_even_after_a_restart(tmp_path, monkeypatch):
-    monkeypatch.setattr(clock, "read_wall_s", lambda: 0.0)  # a dialogue's blocks are never stale
+def test_cometbft_counts_the_new_key_one_block_later_even_after_a_restart(tmp_path):
+    freeze_clock(0.0)  # a dialogue's blocks are never stale
     bench = make_bench()
     bench.application.engine = engine_of(bench.genesis, "cometbft")
     node = Dialogue(tmp_path, bench)

@@ -9,6 +9,7 @@ from shutil import copytree
 from threading import Event
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.sepa_office import TABLE, build_office, close_month
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
@@ -39,8 +40,8 @@ def billed(tmp_path_factory):
 
 
 @pytest.fixture
-def community(billed, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
+def community(billed, tmp_path):
+    move_clock(TODAY)
     return Community(copytree(billed, tmp_path / "c"), author="script")
 
 

@@ -8,12 +8,13 @@ import json
 from contextlib import closing, suppress
 
 import httpx
+from tests.support.clock import freeze_clock
 from tests.support.market_server import serving
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.meter.home import NOON_S
 
 from gridpact.apps.client.server import Server
-from gridpact.apps.meter import clock, service
+from gridpact.apps.meter import service
 from gridpact.apps.meter.messages import RegisterFinder
 from gridpact.apps.meter.settings import read_meter
 from gridpact.apps.meter.sources.mqtt import Mqtt
@@ -34,7 +35,7 @@ def read_messages(folder, monkeypatch, *messages):
         raise EOFError
 
     monkeypatch.setattr(Mqtt, "readings", deliver)
-    monkeypatch.setattr(clock, "wall_ms", lambda: (NOON_S + 3600) * 1000)
+    freeze_clock(NOON_S + 3600)
     with suppress(ExceptionGroup):
         asyncio.run(service.run_meter(meter, print))
     with closing(MeterStore(meter.keep, meter.limits)) as store:

@@ -7,6 +7,7 @@ from shutil import copytree
 
 import pytest
 from tests.support.accountant_books import compare_with_books
+from tests.support.clock import clock_at, move_clock
 from tests.support.community_folder import day_file, new_office, take
 from tests.support.tariff_settings import edit_settings
 from tests.unit.community.actions.test_past_periods import (
@@ -56,11 +57,11 @@ def start(bill_once, tmp_path, monkeypatch):
     """Bill November in 2026: 6.92 net to Ada, 5.00 to Sun, and 1.60 with 0.32 of VAT from Sun."""
 
     def bill(status):
-        monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
+        move_clock(date(2026, 12, 3))
         billed = bill_once(status)
         books = Books(copytree(billed.folder, tmp_path / "c"))
         books.new, books.codes = list(billed.new), list(billed.codes)
-        monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 2, 3))
+        move_clock(date(2027, 2, 3))
         return books
 
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
@@ -184,10 +185,9 @@ def test_a_correction_and_a_write_off_take_the_vat_back_once(
     compare_with_books(books.folder, "ekr", 2027)
 
 
-def test_a_correction_leaves_the_write_off_of_a_locked_year(start, monkeypatch):
+def test_a_correction_leaves_the_write_off_of_a_locked_year(start):
     books = start(STANDARD)
-    with monkeypatch.context() as patch:
-        patch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 30))
+    with clock_at(date(2026, 12, 30)):
         books.apply(WriteOff([ADA]))
     books.apply(LockYear(2026))
     rows = compare_with_books(books.folder, "ekr", 2026).rows
@@ -211,10 +211,10 @@ def test_unpaid_vat_that_was_billed_late_is_still_due_on_the_paid_part(start):
 
 
 @pytest.mark.parametrize("seed", range(10, 14))
-def test_the_remaining_vat_is_that_within_the_members_payments(start, monkeypatch, seed):
+def test_the_remaining_vat_is_that_within_the_members_payments(start, seed):
     books, rng, paid_cents = start(STANDARD), Random(seed), 0
     today = date(2027, 6, 3)
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: today)
+    move_clock(today)
     fees = rng.sample([1, 2, 3, 7, 9], 4)
     for period, fee in zip([DECEMBER, "2027-01", "2027-02", "2027-03"], fees, strict=True):
         for item in account_items(books.office):
@@ -309,9 +309,9 @@ def test_the_debt_from_a_smaller_replacement_of_a_credit_note_is_reminded(start)
     assert [letter.cents for letter in letters] == [48]
 
 
-def test_input_vat_follows_invoices_that_are_replaced_on_their_own_day(start, monkeypatch):
+def test_input_vat_follows_invoices_that_are_replaced_on_their_own_day(start):
     books = start(STANDARD)
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
+    move_clock(date(2026, 12, 3))
     for invoice in books.new[:2]:
         books.apply(CancelDocument(invoice.number))
     edit_settings(books.office, vat=SMALL)
@@ -329,11 +329,11 @@ def test_a_replacement_keeps_a_status_that_changed_within_the_period(start, old,
     assert books.new[0].vat_totals == original.vat_totals
 
 
-def bill_only_a_credit_note(books, monkeypatch):
+def bill_only_a_credit_note(books):
     """Close December in 2027 with 1.00 of VAT on a rent and no sales, and move on to 2028."""
     books.apply(AddManualRow("Sun", 500, "Rent", on_credit_note=True))
     assert books.close(DECEMBER) == {("Sun", "self_billed"): 600}
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2028, 2, 3))
+    move_clock(date(2028, 2, 3))
 
 
 def list_payable(books):

@@ -6,6 +6,7 @@ from threading import Thread
 from xml.etree.ElementTree import fromstring
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, BEN, BOOKED, SUN, TABLE, join
 from tests.support.mail_server import PASSWORD, USER, MailServer, Session
 from tests.support.mailbox_cases import COMMUNITY_ID, PARTICIPANT, set_eda, set_table
@@ -309,12 +310,12 @@ def test_a_listed_point_that_no_member_has_is_named(community):
     assert (BEN in str(finding), ADA in str(finding)) == (True, False)
 
 
-def test_a_rejected_request_for_readings_is_shown_for_two_weeks(community, monkeypatch):
+def test_a_rejected_request_for_readings_is_shown_for_two_weeks(community):
     request = SendEdaRequest("request-data", SUN, date(2026, 11, 1), date(2026, 11, 1))
     receive(community, write_gateway_error(community.apply(request).result))
     assert list_warnings(community) == [("eda_rejected", SUN)]
     later = read_events(community.folder)[0].time + timedelta(14)
-    monkeypatch.setattr("gridpact.community.clock.now", lambda *_: later)
+    move_clock(later)
     assert list_warnings(community) == []
 
 
@@ -352,7 +353,7 @@ def test_a_factor_is_changed_in_office_hours():
 
 def test_points_and_todays_requests_count_towards_the_daily_limit(community, monkeypatch):
     now = datetime(2026, 12, 17, 12, tzinfo=ZONE)
-    monkeypatch.setattr("gridpact.community.clock.now", lambda *_: now)
+    move_clock(now)
     monkeypatch.setattr(limits, "MESSAGES_NEAR_MAX", 6)
     assert "eda_daily_limit" not in list_codes(community, REGISTER)
     community.apply(REGISTER)

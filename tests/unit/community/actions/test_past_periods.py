@@ -6,6 +6,7 @@ from shutil import copytree
 
 import pytest
 from tests.support import seller_invoices, trading_invoices
+from tests.support.clock import clock_at, move_clock
 from tests.support.community_folder import (
     ADA,
     BEN,
@@ -17,6 +18,7 @@ from tests.support.community_folder import (
     take,
 )
 from tests.support.ended_days import end_period
+from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 from tests.support.tariff_settings import edit_settings
 
 from gridpact import Community
@@ -85,8 +87,7 @@ class Books:
 
 @pytest.fixture(scope="module", autouse=True)
 def february():
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 2, 3))
+    with clock_at(date(2027, 2, 3)), pytest.MonkeyPatch.context() as patch:
         patch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
         yield
 
@@ -476,6 +477,7 @@ def test_a_credit_note_names_the_plants_of_each_price_on_their_last_day(tmp_path
     assert points == {90_000: BEN, 100_000: SUN}
 
 
+@date_rehearsals_by_wall_clock()
 def test_a_trading_community_corrects_its_vat(tmp_path):
     books = Books(trading_invoices.invoice_november(tmp_path))
     invoices = [
@@ -515,14 +517,14 @@ def test_a_farmers_correction_adopts_the_buyers_status_on_which_its_rate_depends
     assert {line.vat.rate_permille for line in correction.lines} == {200, 130}
 
 
-def test_a_later_cancellation_leaves_the_set_offs_of_a_locked_year_alone(books, monkeypatch):
+def test_a_later_cancellation_leaves_the_set_offs_of_a_locked_year_alone(books):
     def read(year):
         return compute_producer_statements(read_records(books.office), year)[0]
 
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 6, 1))
+    move_clock(date(2027, 6, 1))
     books.apply(CancelDocument("2027-0003"))
     books.close(NOVEMBER)  # The new credit note is set off against Sun's overdue fee.
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2028, 1, 10))
+    move_clock(date(2028, 1, 10))
     books.apply(LockYear(2027))
     locked = read(2027)
     assert (locked.set_off_cents, locked.closing_cents) == (160, 0)

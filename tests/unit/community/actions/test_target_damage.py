@@ -36,8 +36,8 @@ LEDGER = "ledger/ledger.sqlite"
 
 
 @pytest.fixture
-def site(tmp_path, monkeypatch):
-    return CopiedOffice(tmp_path, monkeypatch, build_with_june)
+def site(tmp_path):
+    return CopiedOffice(tmp_path, build_with_june)
 
 
 def truncate(path):
@@ -92,8 +92,8 @@ def test_a_damaged_file_keeps_its_earlier_version_and_is_repaired(site, name, da
     assert site.read_generations()[-1]["notes.txt"] == b"a later change"
 
 
-def test_a_deleted_tax_profile_keeps_its_earlier_version(tmp_path, monkeypatch):
-    site = CopiedOffice(tmp_path, monkeypatch, build_with_code, SWISS_PROFILE)
+def test_a_deleted_tax_profile_keeps_its_earlier_version(tmp_path):
+    site = CopiedOffice(tmp_path, build_with_code, SWISS_PROFILE)
     (site.folder / PROFILE_FILE).unlink()
     assert site.copy() == {"files_damaged"}
     assert site.restore()[1] == set()

@@ -45,13 +45,13 @@ ALARMS = {"copy_behind", "files_damaged", UNCONFIRMED}
 
 
 @pytest.fixture
-def site(tmp_path, monkeypatch):
-    return CopiedOffice(tmp_path, monkeypatch)
+def site(tmp_path):
+    return CopiedOffice(tmp_path)
 
 
 @pytest.fixture
-def billed(tmp_path, monkeypatch):
-    return CopiedOffice(tmp_path, monkeypatch, build_with_june)
+def billed(tmp_path):
+    return CopiedOffice(tmp_path, build_with_june)
 
 
 def make_overdue(site):

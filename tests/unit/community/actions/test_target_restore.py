@@ -35,8 +35,8 @@ from gridpact.node.signer.keyfile import public_key, unlock
 
 
 @pytest.fixture
-def site(tmp_path, monkeypatch):
-    return CopiedOffice(tmp_path, monkeypatch, build_with_june)
+def site(tmp_path):
+    return CopiedOffice(tmp_path, build_with_june)
 
 
 def list_streets(site, folder=None):

@@ -16,6 +16,7 @@ import shutil
 from datetime import date, datetime, timedelta
 
 import pytest
+from tests.support.clock import ClockDate, restore_clock
 from tests.support.community_folder import ADA, BEN, SUN, join, take, with_sender
 from tests.unit.apps.cli.small_run import call
 
@@ -33,9 +34,11 @@ Sun GmbH;{SUN};Erzeugung;Weg 3;4020;Linz;;{SUN_IBAN};ATU13585627;standard
 class Community:
     """Runs commands on a folder, on a day of the test's choice."""
 
-    def __init__(self, folder, monkeypatch):
-        self.folder, self.today = folder, date(2025, 2, 1)
-        monkeypatch.setattr("gridpact.community.clock.today", lambda *_: self.today)
+    today = ClockDate()
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.today = date(2025, 2, 1)
 
     def call(self, command, *arguments):
         return call("community", *command.split(), self.folder, *arguments)
@@ -85,8 +88,8 @@ def build(community, vat="standard", members=MEMBERS, options=()):
 
 @pytest.fixture(scope="package")
 def template(tmp_path_factory):
-    with pytest.MonkeyPatch.context() as monkeypatch:
-        community = Community(tmp_path_factory.mktemp("books") / "c", monkeypatch)
+    with restore_clock():
+        community = Community(tmp_path_factory.mktemp("books") / "c")
         build(community)
         community.run("close", "2024-12", "--date", "2025-01-03")
         references = {number: row["reference"] for number, row in community.invoices().items()}
@@ -103,10 +106,10 @@ def template(tmp_path_factory):
 
 
 @pytest.fixture
-def community(template, tmp_path, monkeypatch):
-    return Community(shutil.copytree(template, tmp_path / "c"), monkeypatch)
+def community(template, tmp_path):
+    return Community(shutil.copytree(template, tmp_path / "c"))
 
 
 @pytest.fixture
-def empty(tmp_path, monkeypatch):
-    return Community(tmp_path / "c", monkeypatch)
+def empty(tmp_path):
+    return Community(tmp_path / "c")

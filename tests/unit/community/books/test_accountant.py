@@ -13,6 +13,7 @@ from tests.support.accountant_books import (
     save_table,
 )
 from tests.support.accountant_programs import import_bmd, import_datev
+from tests.support.clock import restore_clock
 from tests.support.sales_market import ADA_TO_SOL, BEN_TO_SOL, market
 from tests.unit.apps.web.office_client import clicking, press
 from tests.unit.community.books.conftest import ADA_IBAN, MEMBERS, Community, build, join
@@ -39,8 +40,8 @@ __all__ = ["market"]
 @pytest.fixture(scope="module")
 def german_template(tmp_path_factory):
     """The community of `conftest.py` with 19 % VAT, a cancelled credit note and other entries."""
-    with pytest.MonkeyPatch.context() as monkeypatch:
-        community = Community(tmp_path_factory.mktemp("german") / "c", monkeypatch)
+    with restore_clock():
+        community = Community(tmp_path_factory.mktemp("german") / "c")
         members = MEMBERS.replace("=Ben #Kern", '"=Ben; ""ČЖ"" Größ ' + "long" * 12 + '"')
         build(community, members=members, options=("--country", "DE"))
         community.today = date(2024, 12, 20)
@@ -50,8 +51,8 @@ def german_template(tmp_path_factory):
 
 
 @pytest.fixture
-def german(german_template, tmp_path, monkeypatch):
-    return Community(shutil.copytree(german_template, tmp_path / "c"), monkeypatch)
+def german(german_template, tmp_path):
+    return Community(shutil.copytree(german_template, tmp_path / "c"))
 
 
 def enter_others(community, year, rate, reduced_rate):

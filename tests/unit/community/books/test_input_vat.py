@@ -11,6 +11,7 @@ from shutil import copytree
 
 import pytest
 from tests.support.accountant_books import REVERSE_CHARGE_KEYS, compare_with_books
+from tests.support.clock import move_clock
 from tests.support.community_folder import day_file, join, take, with_sender
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
@@ -67,9 +68,9 @@ def start(bill_once, tmp_path, monkeypatch):
     """Bill November in 2026, and move on to February."""
 
     def bill(status, producer):
-        monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
+        move_clock(date(2026, 12, 3))
         books = Books(copytree(bill_once(status, producer), tmp_path / "c"))
-        monkeypatch.setattr("gridpact.community.clock.today", lambda *_: FEBRUARY)
+        move_clock(FEBRUARY)
         return books
 
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
@@ -172,7 +173,7 @@ def test_a_row_without_energy_is_divided_by_its_days(start):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_the_books_and_the_files_agree_after_any_changes(start, monkeypatch, seed):
+def test_the_books_and_the_files_agree_after_any_changes(start, seed):
     rng, today = Random(seed), date(2027, 6, 3)
     status, producer = rng.choice([STARTS, ENDS]), rng.choice(["standard", "reseller"])
     books, is_written_off = start(status, producer), False
@@ -181,7 +182,7 @@ def test_the_books_and_the_files_agree_after_any_changes(start, monkeypatch, see
         take(books.office, day_file(books.folder.parent, day, sun=sun))
     for period in (DECEMBER, "2027-01", "2027-02"):
         today += timedelta(days=1)
-        monkeypatch.setattr("gridpact.community.clock.today", lambda *_, day=today: day)
+        move_clock(today)
         if (new := rng.choice(list(LOST_CENTS))) != status:
             edit_settings(books.office, vat=(status := new))
             books.apply(CorrectPeriod(NOVEMBER, ["vat"]))

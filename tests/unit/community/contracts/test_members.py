@@ -7,6 +7,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.community_folder import join
 from tests.support.contract_market import (
     POINTS,
@@ -20,7 +21,6 @@ from tests.support.contract_market import (
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.community import clock
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.close import close
@@ -76,8 +76,8 @@ def test_tables_that_contradict_the_contracts_change_nothing(market):
     join(market, leaving)
 
 
-def test_a_party_sees_its_contracts_and_is_not_erased_while_they_run(market, monkeypatch):
-    monkeypatch.setattr(clock, "today", lambda _: date(2026, 11, 10))
+def test_a_party_sees_its_contracts_and_is_not_erased_while_they_run(market):
+    move_clock(date(2026, 11, 10))
     exports = {name: export_member(market, person(market, name)) for name in ("Rosa", "Ada", "Ben")}
     assert [len(export["contracts"]) for export in exports.values()] == [1, 1, 0]
     for name in ("Rosa", "Ada"):
@@ -96,11 +96,9 @@ def read_history(folder, member):
 
 
 @pytest.mark.parametrize(("erased", "other"), [("Ada", "Rosa"), ("Rosa", "Ada")])
-def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(
-    tmp_path, monkeypatch, erased, other
-):
+def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(tmp_path, erased, other):
     today = date(2026, 12, 10)
-    monkeypatch.setattr(clock, "today", lambda _: today)
+    move_clock(today)
     folder = new_market(tmp_path).folder
     settings = folder / SETTINGS
     settings.write_text(settings.read_text("utf-8").replace("days = 90", "days = 1"), "utf-8")

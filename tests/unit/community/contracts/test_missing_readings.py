@@ -3,6 +3,7 @@
 from datetime import date
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.community_folder import take
 from tests.support.contract_market import new_market, sign_contract
 from tests.support.seller_invoices import FIRST_DAY, LAST_DAYS, PERIOD, TABLE, write_readings
@@ -42,7 +43,7 @@ def make_market(folder, *, without=None):
     ],
 )
 def test_its_energy_is_billed_when_the_readings_arrive(tmp_path, monkeypatch, column, fill):
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 1, 3))
+    move_clock(date(2027, 1, 3))
     monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     complete, community, _ = make_market(tmp_path / "complete")
     community.apply(ClosePeriod(PERIOD))

@@ -6,9 +6,9 @@ from datetime import date
 
 import pytest
 from msgspec import structs
+from tests.support.clock import move_clock
 from tests.support.contract_market import import_days, new_market, person, sign_contract
 
-from gridpact.community.contracts import supplier_duties
 from gridpact.community.contracts.supplier_duties import LIMITS, list_duty_warnings
 
 
@@ -53,7 +53,7 @@ def test_a_new_limit_applies_from_its_first_day(office, monkeypatch):
     later = LIMITS["at"][0]._replace(first_day=date(2030, 1, 1), household_w=50_000)
     monkeypatch.setitem(LIMITS, "at", [*LIMITS["at"], later])
     for today, is_warned in ((date(2029, 12, 31), True), (date(2030, 1, 1), False)):
-        monkeypatch.setattr(supplier_duties.clock, "today", lambda _, today=today: today)
+        move_clock(today)
         assert bool(warn(office, "at", 40_000)) == is_warned
 
 

@@ -5,6 +5,7 @@ import shlex
 from datetime import UTC, datetime
 
 import pytest
+from tests.support.clock import move_clock
 from typer.main import get_command
 from typer.testing import CliRunner
 
@@ -39,11 +40,11 @@ STATEMENT = """Buchungstag;Verwendungszweck;Betrag
 
 
 @pytest.mark.parametrize("options", [[], ["--json"]])
-def test_every_command_runs(june, tmp_path, monkeypatch, options):
+def test_every_command_runs(june, tmp_path, options):
     (statement := tmp_path / "bank.csv").write_text(STATEMENT)
     for step in STEPS:
         now = datetime(2026, 7, 3 if step.startswith(("sepa", "withdraw")) else 28, tzinfo=UTC)
-        monkeypatch.setattr("gridpact.community.clock.now", lambda *_, now=now: now)
+        move_clock(now)
         first = next((batch.file for batch in batches_of(june) if batch.cents > 0), "")
         name, *arguments = shlex.split(step.format(first=first, statement=statement))
         words = ["community", "bank", name, str(june.folder), *arguments, *options]

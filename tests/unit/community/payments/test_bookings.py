@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from shutil import copytree
 
 import pytest
+from tests.support.clock import clock_at, move_clock
 from tests.support.community_folder import (
     ADA,
     BEN,
@@ -53,8 +54,7 @@ def template(tmp_path_factory):
         f"Ben Kern;{BEN};Verbrauch;30.11.2026;{BENS};01.10.2026\n"
         f"Sun GmbH;{SUN};Erzeugung;30.11.2026;{SUNS};\n"
     )
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
+    with clock_at(BOOKED):
         folder = new_office(tmp_path_factory.mktemp("bookings"), table).folder
         settings = (folder / SETTINGS).read_text("utf-8")
         settings = settings.replace('creditor_id = ""', 'creditor_id = "AT61ZZZ01234567890"')
@@ -129,7 +129,7 @@ class Treasurer:
 
 @pytest.fixture
 def treasurer(template, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
+    move_clock(BOOKED)
     monkeypatch.chdir(tmp_path)
     return Treasurer(copytree(template, tmp_path / "c"))
 

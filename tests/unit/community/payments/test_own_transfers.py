@@ -5,6 +5,7 @@ from datetime import date, datetime, time, timedelta
 from random import Random
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.sepa_office import BEN_IBAN, Run, book_entries
 from tests.support.trading_community import run
 from tests.unit.community.banking.books import COMMUNITY, document, mandate, member
@@ -28,8 +29,7 @@ def test_an_earlier_transfer_of_one_half_leads_to_no_second_debit(june, monkeypa
     with monkeypatch.context() as patch:  # Earlier releases kept the id that the member had used.
         patch.setattr("gridpact.community.payments.end_to_end_ids.entries_of", lambda _: {})
         assert Run(june, 7, 3).entries()[1] == (48, reference, BEN_IBAN)
-    monkeypatch.setattr("gridpact.community.clock.today", lambda _: date(2026, 7, 6))
-    monkeypatch.setattr("gridpact.community.clock.now", lambda _: datetime(2026, 7, 6, 9))  # noqa: DTZ001
+    move_clock(date(2026, 7, 6))
     batches = batches_of(june)
     run("community", "pay", june.folder)
     assert (batches_of(june), list_debts(june)) == (batches, [(48, True)])

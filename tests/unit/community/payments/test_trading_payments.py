@@ -1,9 +1,7 @@
 """Direct debits, payouts and reminders of a trading community that is no rehearsal."""
 
-from datetime import UTC, datetime
-from unittest.mock import patch
-
 from pypdf import PdfReader
+from tests.support.clock import clock_at, freeze_clock
 from tests.support.community_folder import with_sender
 from tests.support.node_runs import advance, at
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, book_entries, configure
@@ -17,11 +15,8 @@ from gridpact.community.payments.balances import account_items
 from gridpact.node.signer.keyfile import unlock
 
 
-def test_traded_energy_is_collected_paid_out_and_reminded(tmp_path, monkeypatch):
-    def set_wall(time_s):
-        monkeypatch.setattr("time.time", lambda: float(time_s))
-
-    set_wall(at(29, 9))
+def test_traded_energy_is_collected_paid_out_and_reminded(tmp_path):
+    freeze_clock(at(29, 9))
     folder = tmp_path / "c"
     options = ("--market", "auction", "--slot-minutes", 60, "--term", "wait=1d", "--unsealed")
     run("community", "init", folder, "--name", "Sonnfeld", "--start", day(30), *options)
@@ -29,16 +24,16 @@ def test_traded_energy_is_collected_paid_out_and_reminded(tmp_path, monkeypatch)
     configure(Office.open(folder), language='"en"', creditor_id='"AT61ZZZ01234567890"')
     admit(folder, TABLE)
     agents = office_agents(folder, unlock(folder / KEY))
-    assert not advance(folder, at(31, 1), agents, set_wall=set_wall)
+    assert not advance(folder, at(31, 1), agents, set_wall=freeze_clock)
     report(folder, 30)
-    assert not advance(folder, at(32, 1), agents, set_wall=set_wall)
+    assert not advance(folder, at(32, 1), agents, set_wall=freeze_clock)
     run("community", "close", folder, "2026-11")
     ada, sun, ben = (list_documents(folder, member)[0] for member in ("m1", "m2", "m3"))
     assert (ada.energy_wh, sun.energy_wh, ada.issued) == (8000, 12_000, day(32))
     text = PdfReader(find_pdf(folder, ada)).pages[0].extract_text()
     assert ("Rehearsal" in text, "We collect on" in text) == (False, True)
 
-    with patch("gridpact.community.clock.now", lambda *_: datetime.fromtimestamp(at(44, 9), UTC)):
+    with clock_at(at(44, 9)):
         run("community", "pay", folder)
     entries = []
     for kind, sign, document, iban in (
@@ -55,7 +50,7 @@ def test_traded_energy_is_collected_paid_out_and_reminded(tmp_path, monkeypatch)
     unpaid = [item.member.name for item in account_items(Office.open(folder)) if item.open_cents]
     assert unpaid == ["Ben Kern", "Old Mill"]
 
-    set_wall(at(47, 9))  # the day after the invoices were due
+    freeze_clock(at(47, 9))  # the day after the invoices were due
     run("community", "remind", folder)
     (path,) = folder.glob("reminders/*.pdf")
     text = PdfReader(path).pages[0].extract_text()

@@ -16,6 +16,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from tests.support.clock import read_system_time
 from tests.support.community_folder import ADA, SUN, TODAY, join, month, set_email
 from tests.support.document_cases import INVOICE
 from tests.support.mail_server import DENIED, PASSWORD, USER, MailServer
@@ -271,7 +272,7 @@ def test_a_wrong_password_and_a_server_that_is_away_are_named(issued: Office, st
 def tls_for(folder: Path) -> ssl.SSLContext:
     """A certificate of this machine, in `cert.pem`."""
     key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name([])
-    now, here = datetime.now(UTC), x509.IPAddress(ip_address("127.0.0.1"))
+    now, here = read_system_time(), x509.IPAddress(ip_address("127.0.0.1"))
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1)
     builder = builder.not_valid_before(now - timedelta(1)).not_valid_after(now + timedelta(1))
     builder = builder.add_extension(x509.SubjectAlternativeName([here]), critical=True)

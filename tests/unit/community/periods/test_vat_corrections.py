@@ -11,8 +11,10 @@ from shutil import copytree
 import pytest
 from tests.support import seller_invoices, trading_invoices
 from tests.support.accountant_books import compare_with_books
+from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, SUN, day_file, join, new_office, take
 from tests.support.ended_days import end_period
+from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 from tests.support.tariff_settings import edit_settings
 from tests.unit.community.actions.test_past_periods import DECEMBER, JANUARY, NOVEMBER, Books
 
@@ -45,8 +47,7 @@ def write_table(status="standard", consumers=(ADA_ROW,)):
 
 @pytest.fixture(scope="module", autouse=True)
 def february():
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 2, 3))
+    with clock_at(date(2027, 2, 3)), pytest.MonkeyPatch.context() as patch:
         patch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
         yield
 
@@ -143,8 +144,7 @@ def test_repeated_corrections_bill_only_the_days_that_change_and_can_be_taken_ba
         (STANDARD, "2027-02", [(1, 29, 0, -1920), (1, 29, 200, 1920)]),
         (SMALL, "2027-03", [(1, 30, 200, -2400), (1, 30, 0, 2400)]),
     ]
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.clock.today", lambda *_: date(2027, 4, 3))
+    with clock_at(date(2027, 4, 3)):
         for vat, period, rows in steps:
             correct(books, vat)
             books.close(period)
@@ -247,6 +247,7 @@ def test_a_sellers_invoice_is_divided_by_the_days_of_its_contract(tmp_path):
     assert_alike(books, expected)
 
 
+@date_rehearsals_by_wall_clock()
 def test_a_markets_rows_are_divided_by_the_amounts_of_their_slots(tmp_path):
     folder = trading_invoices.start(tmp_path, "auction", "--certificates", "granular")
     trading_invoices.offer_premium(folder)

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, write_report
 from typer.testing import CliRunner, Result
 
@@ -30,9 +31,9 @@ def run(*args: object) -> Result:
 
 
 @pytest.fixture
-def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def folder(tmp_path: Path) -> Path:
     """Ada takes, Sun gives; it is December."""
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2026, 12, 3))
+    move_clock(date(2026, 12, 3))
     table = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Erzeugung\n"
     (tmp_path / "members.csv").write_text(table, encoding="utf-8")
     run("init", tmp_path / "c", "--name", "Sonnfeld", "--unsealed")
@@ -87,9 +88,9 @@ def test_meter_files_do_not_replace_the_operators_split(folder: Path) -> None:
     assert bill.bought_wh == 1000
 
 
-def test_a_file_of_a_year_to_come_is_refused(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_file_of_a_year_to_come_is_refused(folder: Path) -> None:
     before = Office.open(folder).entries
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: date(2025, 12, 3))
+    move_clock(date(2025, 12, 3))
     refused = run("import", folder, report(folder, 1.5))
     assert "readings of 2026-11-01, which is in the future" in str(refused.exception)
     assert Office.open(folder).entries == before

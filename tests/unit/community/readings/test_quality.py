@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from pypdf import PdfReader
+from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, SUN, TODAY, bill, join, new_office, take
 from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN
 from tests.unit.apps.web.office_client import clicking, send_files, words_of
@@ -31,9 +32,9 @@ PROVISIONAL = "30 November 2026 has provisional values for Ada Moser."
 
 
 @pytest.fixture
-def office(tmp_path, monkeypatch):
+def office(tmp_path):
     """A new community whose members take part from the last day of November."""
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
+    move_clock(TODAY)
     return new_office(tmp_path, f"{HEAD}Ada Moser;{ADA};Verbrauch;{DAY};\n{SUNS_ROW}")
 
 

@@ -4,6 +4,7 @@ import shutil
 from datetime import date
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.sepa_office import NEW_IBAN, build_office, close_month, configure, edit_members
 from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking
@@ -33,8 +34,8 @@ def june_folder(tmp_path_factory):
 
 
 @pytest.fixture
-def office(june_folder, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.clock.today", lambda *_: TODAY)
+def office(june_folder, tmp_path):
+    move_clock(TODAY)
     return Office.open(shutil.copytree(june_folder, tmp_path / "c"))
 
 

@@ -8,6 +8,7 @@ from functools import cache
 import pytest
 from msgspec.structs import replace
 from tests.support import governance
+from tests.support.clock import freeze_clock
 from tests.support.ledger_harness import VALIDATORS, Bench, engine_of, genesis_with
 from tests.unit.node.cometbft.dialogue import Dialogue
 
@@ -19,7 +20,6 @@ from gridpact.node import SimulatedKeys
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.folders import NodeSettings, Peer
 from gridpact.node.cometbft.peers import SeatFollower, open_roster
-from gridpact.node.engine import clock
 from gridpact.node.p2p import make_identity
 
 OWN, SECOND, THIRD = VALIDATORS
@@ -104,8 +104,8 @@ class Node(Dialogue):
 
 
 @pytest.fixture
-def node(tmp_path, monkeypatch):
-    monkeypatch.setattr(clock, "read_wall_s", lambda: 0.0)  # a dialogue's blocks are never stale
+def node(tmp_path):
+    freeze_clock(0.0)  # a dialogue's blocks are never stale
     return Node(tmp_path, make_bench())
 
 
@@ -171,9 +171,9 @@ def test_a_changed_address_moves_both_ports(tmp_path):
     assert f"{peer(SECOND).node_id}@[2001:db8::2]:8001," in node.start_cometbft()
 
 
-def test_a_proposal_after_a_pause_waits_for_a_block_with_the_present_time(node, monkeypatch):
+def test_a_proposal_after_a_pause_waits_for_a_block_with_the_present_time(node):
     proposal = governance.propose(node.bench, OWN, governance.changes(remove=[THIRD]))
     node.bring(proposal)
     assert node.prepare(proposal[0]) == (proposal[0],)
-    monkeypatch.setattr(clock, "read_wall_s", lambda: 3600.0)
+    freeze_clock(3600.0)
     assert node.prepare(proposal[0]) == ()

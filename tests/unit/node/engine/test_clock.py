@@ -5,6 +5,7 @@ import asyncio
 import msgspec
 import pytest
 from msgspec.structs import replace
+from tests.support.clock import freeze_clock
 from tests.support.governance import propose
 from tests.support.governance_cases import APPOINTMENT
 from tests.support.ledger_harness import SLOT, VALIDATORS, Bench
@@ -30,14 +31,10 @@ HOUR_S = 3_600
 
 
 @pytest.fixture(autouse=True)
-def set_clock(monkeypatch):
+def set_clock():
     """Stop the wall clock at `SLOT`, and return a function that sets it."""
-
-    def set_to(wall_s):
-        monkeypatch.setattr(clock, "read_wall_s", lambda: wall_s)
-
-    set_to(SLOT)
-    return set_to
+    freeze_clock(SLOT)
+    return freeze_clock
 
 
 def test_embedded_engine_enforces_gates_and_survives_a_clock_correction(tmp_path, set_clock):

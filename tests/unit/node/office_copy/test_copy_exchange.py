@@ -7,6 +7,7 @@ from itertools import count
 
 import pytest
 from msgspec.structs import replace
+from tests.support.clock import move_clock
 from tests.support.copy_exchange import exchange_copies
 
 from gridpact.core.codec import decode, encode
@@ -32,11 +33,10 @@ def stores(tmp_path):
 
 
 @pytest.fixture(autouse=True)
-def pass_days(monkeypatch):
-    """Stop the calendar of all stores, and return a function that advances it."""
-    days = [0]
-    monkeypatch.setattr(store, "read_today", lambda: date(2026, 3, 1) + timedelta(sum(days)))
-    return days.append
+def pass_days():
+    """Return a function that advances the clock by days."""
+    move_clock(date(2026, 3, 1))
+    return lambda days: move_clock(store.read_today() + timedelta(days))
 
 
 def seal(own, files, key=KEY, **changes):

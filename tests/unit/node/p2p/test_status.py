@@ -9,16 +9,16 @@ from typing import Annotated
 
 import msgspec
 import pytest
+from tests.support.clock import freeze_clock, move_clock
 from tests.support.waiting import run_on_idle_clock
 from tests.unit.node.replica.engine_rig import turn
 
-from gridpact.node.engine import clock
 from gridpact.node.p2p import LinkError, status
 from gridpact.node.p2p.status import INTERVAL_S, StatusExchange, decode_status
 from gridpact.node.replica.peer_clocks import PeerClocks
 
 
-def test_a_status_is_sent_on_connecting_once_a_minute_and_after_a_clock_jump(monkeypatch):
+def test_a_status_is_sent_on_connecting_once_a_minute_and_after_a_clock_jump():
     async def test():
         exchange, sent = StatusExchange(lambda: 7), []
         exchange.start(lambda _peer, _channel, data: sent.append(decode_status(data)))
@@ -29,7 +29,7 @@ def test_a_status_is_sent_on_connecting_once_a_minute_and_after_a_clock_jump(mon
             exchange.report_clock_jump()
             await turn()
         assert len(sent) == 11
-        monkeypatch.setattr(clock, "read_wall_s", lambda: time.time() + 3600)
+        move_clock(time.time() + 3600)
         exchange.report_clock_jump()
         await turn()
         assert len(sent) == 12
@@ -46,10 +46,10 @@ def test_a_status_that_a_partition_held_up_is_not_mistaken_for_a_wrong_clock(mon
 
     def deliver(sent_s, arrival_s, *, set_by_s=0, slewed_s=0):
         now.s = sent_s + slewed_s
-        monkeypatch.setattr(clock, "read_wall_s", lambda: 10**9 + now.s + set_by_s)
+        freeze_clock(10**9 + now.s + set_by_s)
         data = StatusExchange(lambda: 7).encode()
         now.s = arrival_s
-        monkeypatch.setattr(clock, "read_wall_s", lambda: 10**9 + now.s)
+        freeze_clock(10**9 + now.s)
         clocks.statuses.receive("b", data)
         return bool(clocks.describe_problem(voters))
 

@@ -9,6 +9,7 @@ import msgspec
 import pytest
 from structlog.testing import capture_logs
 from tests.support import governance
+from tests.support.clock import freeze_clock
 from tests.support.ledger_harness import SLOT, Bench, Signed
 from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, Rig, Run, turn
 from tests.unit.node.replica.ledgers import block_of, execute_block, new_ledger
@@ -30,7 +31,6 @@ from gridpact.core.model import OPERATOR, Phase, Verdict
 from gridpact.ledger.kernel.blocks import Receipt, header_hash, header_of
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.node import Refusal
-from gridpact.node.engine import clock
 from gridpact.node.replica import engine as engine_module
 from gridpact.node.replica import proposals, ticks
 from gridpact.node.replica.blocks import (
@@ -277,7 +277,7 @@ def test_phase_that_is_not_due_does_not_count_against_the_leader(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(ticks, "TICK_S", 0)
-    monkeypatch.setattr(clock, "read_wall_s", lambda: 1_000)
+    freeze_clock(1_000)
 
     async def work(rig: Rig) -> None:
         rig.follow()

@@ -6,11 +6,11 @@ import json
 from datetime import date
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.community_folder import join, new_office
 from tests.support.contract_market import POINTS, TABLE
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community import clock
 from gridpact.community.actions.settings_file import edit_settings, parse_settings
 from gridpact.community.office import Office
 from gridpact.community.settings import CONTRACTS, example
@@ -24,8 +24,8 @@ def test_importing_a_large_plant_warns_about_a_suppliers_duties(tmp_path):
     assert "! Rosa has plants of 45 kW" in call("community", "members", folder, table).out
 
 
-def test_an_organiser_without_any_details_records_a_contract(tmp_path, monkeypatch):
-    monkeypatch.setattr(clock, "today", lambda _: date(2026, 10, 20))
+def test_an_organiser_without_any_details_records_a_contract(tmp_path):
+    move_clock(date(2026, 10, 20))
     folder = tmp_path / "roof"
     init = ("community", "init", folder, "--name", "Rosa", "--market", "contracts", "--unsealed")
     assert "contracts set the shares" in call(*init, "--key", "static").err

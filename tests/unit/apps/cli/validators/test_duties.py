@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from urllib.request import urlopen
 
 import pytest
+from tests.support.clock import clock_at, use_system_clock
 from tests.support.node_runs import at, count_verdicts, read_phase, wait_until
 from tests.support.searches import cases
 from tests.support.trading_community import admit, day, day_file, found, init, run
@@ -104,20 +105,18 @@ def test_a_node_serves_commands_and_survives_kill_and_a_full_disk(tmp_path):
     run("audit", folder / LEDGER)
 
 
-def test_a_clock_behind_the_last_block_is_reported(tmp_path, monkeypatch):
+def test_a_clock_behind_the_last_block_is_reported(tmp_path):
     folder = init(tmp_path, "auction", "--rehearsal", 1)
     assert "--rehearsal stepped" in call("community", "advance", folder, day(1)).err
     now = time.time()
-    with monkeypatch.context() as patch:
-        patch.setattr(time, "time", lambda: now + 3600)
+    with clock_at(now + 3600):
         admit(folder)
     assert any(item.what.startswith("correct the clock") for item in read_overdue_work(folder))
 
 
 def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypatch):
     now, [port] = time.time(), free_ports("127.0.0.1", 1)
-    with monkeypatch.context() as patch:
-        patch.setattr(time, "time", lambda: now - SECONDS_PER_DAY)
+    with clock_at(now - SECONDS_PER_DAY):
         options = ("--rehearsal", 1, "--local-validators", 2, "--engine", "raft")
         folder = init(tmp_path, "auction", *options)
     partner = locate_local_validators(folder) / "validator-2"
@@ -181,6 +180,8 @@ def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
 
 @cases("engine", ["pbft"], ["raft", "cometbft"])
 def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
+    if engine == "cometbft":
+        use_system_clock()
     options = ("--local-validators", 4, "--engine", engine, "--term", "wait=1h")
     folder = init(tmp_path, "auction", "--rehearsal", 3600, *options)
     standby, third, fourth = sorted(locate_local_validators(folder).glob("validator-?"))

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import httpx
 import pytest
 from tests.support import trading_community
+from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, TABLE, join, month, new_office
 from tests.support.node_runs import wait_until
 from tests.support.served_site import serving
@@ -101,11 +102,6 @@ def list_anchored(parent, folder):
     chain = Office.open(folder).genesis_hash.hex()
     rows = json.loads(run("parent", "list", parent.folder, "--json"))["ledgers"]
     return next(row for row in rows if row["chain"] == chain)
-
-
-def move_clock(monkeypatch, seconds):
-    clock = SimpleNamespace(time=lambda: time.time() + seconds, monotonic=time.monotonic)
-    monkeypatch.setattr(anchoring, "time", clock)
 
 
 def test_closing_anchors_the_invoices_and_shows_the_parent_only_hashes(parent, folder, tmp_path):
@@ -263,8 +259,8 @@ def test_a_market_after_a_move_is_anchored_once_a_day(parent, folder, monkeypatc
     table.write_text(TABLE + f"Eve;{ADA[:-1]}9;Verbrauch;\n", "utf-8")
     run("community", "members", folder, table)
     for seconds, anchors in ((3600, 1), (anchoring.INTERVAL_S, 2)):
-        move_clock(monkeypatch, seconds)
-        anchoring.anchor_if_due(folder)
+        with clock_at(time.time() + seconds):
+            anchoring.anchor_if_due(folder)
         assert list_anchored(parent, folder)["anchors"] == anchors
 
 

@@ -9,6 +9,7 @@ from shutil import copytree
 
 import pytest
 from tests.support import monthly_run as support
+from tests.support.clock import move_clock
 from tests.support.community_folder import set_email, statement
 from tests.support.monthly_run import (
     ADDRESS,
@@ -350,8 +351,8 @@ def test_an_organiser_without_mail_or_backups_approves_its_sellers_invoices(tmp_
     assert (len(list_numbers(folder)), states["print"], states["backup"]) == (4, "wait", "wait")
 
 
-def test_the_command_previews_approves_and_refuses_a_second_run(own, server, monkeypatch):
-    monkeypatch.setattr("gridpact.community.clock.now", lambda *_: noon(JULY_3))
+def test_the_command_previews_approves_and_refuses_a_second_run(own, server):
+    move_clock(noon(JULY_3))
     command = ["community", "run", str(own), JUNE, "--json"]
     drafts = json.loads(CliRunner().invoke(app, [*command, "--dry-run"]).stdout)["drafts"]
     assert ([draft["number"] for draft in drafts], read_runs(own)) == (NUMBERS, {})

@@ -9,13 +9,13 @@ from shutil import copytree
 
 import pytest
 from lxml import html
+from tests.support.clock import move_clock
 from tests.support.community_folder import TODAY, month, new_office
 from tests.unit.apps.web.office_client import clicking, ended, send_files
 from typer.testing import CliRunner
 from xlsxwriter import Workbook
 
 from gridpact.apps.cli import app
-from gridpact.community import clock
 from gridpact.community.actions.backups.records import stamp_records
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.office import SETTINGS, Office
@@ -156,8 +156,8 @@ def test_an_unclear_table_is_rejected(drafted, tmp_path, text):
         compare_totals(*drafted, write_table(tmp_path, text))
 
 
-def test_the_command_compares_a_month_that_it_would_not_issue(switcher, tmp_path, monkeypatch):
-    monkeypatch.setattr(clock, "today", lambda _: TODAY)
+def test_the_command_compares_a_month_that_it_would_not_issue(switcher, tmp_path):
+    move_clock(TODAY)
     close = ["community", "close", str(switcher), PERIOD]
     compare = ["--compare", str(write_export(tmp_path / "export.xlsx"))]
     before = stamp_records(switcher)

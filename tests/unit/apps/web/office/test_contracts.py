@@ -7,6 +7,7 @@ import shutil
 from datetime import date
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.contract_market import (
     POINTS,
     SIGNED,
@@ -19,7 +20,6 @@ from tests.support.tariff_settings import edit_settings
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
-from gridpact.community import clock
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.contracts.records import find_contract
@@ -103,9 +103,9 @@ def test_an_offer_is_found_and_withdrawn(client, market):
     assert client.get(f"{PATH}/m1.2").status_code == 404
 
 
-def test_no_page_links_to_an_erased_seller(tmp_path, monkeypatch):
+def test_no_page_links_to_an_erased_seller(tmp_path):
     today = date(2026, 12, 10)
-    monkeypatch.setattr(clock, "today", lambda _: today)
+    move_clock(today)
     folder = new_market(tmp_path).folder
     settings = folder / SETTINGS
     settings.write_text(settings.read_text("utf-8").replace("days = 90", "days = 1"), "utf-8")

@@ -4,6 +4,7 @@ import io
 import json
 from zipfile import ZipFile
 
+from tests.support.clock import move_clock
 from tests.support.community_folder import new_office
 from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
@@ -25,8 +26,8 @@ def unpack(content):
         return {name: archive.read(name) for name in names}
 
 
-def test_figures_and_files_equal_those_of_the_commands(office, june, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.clock.today", lambda _: TODAY)
+def test_figures_and_files_equal_those_of_the_commands(office, june, tmp_path):
+    move_clock(TODAY)
     rows = ("2026-0001", "+0,96"), ("Grant", "+50,00"), ("Rent", "-7,00"), ("Who?", "+1,11")
     preview = send_files(office, f"{PAYMENTS}/statements", write_statement(tmp_path, *rows))
     press(office, preview, "Book the statement")

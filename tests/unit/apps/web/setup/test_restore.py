@@ -14,6 +14,7 @@ from types import SimpleNamespace
 import pytest
 from structlog.testing import capture_logs
 from tests.support import trading_community
+from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, BEN, TABLE, join, new_office
 from tests.support.node_runs import wait_until
 from tests.support.waiting import HANG_S
@@ -61,8 +62,7 @@ def lost(tmp_path):
     code, earlier_s = new_code(office.folder / KEY, None), time.time() - 3 * DAY_S
     create_folders(choice := Choice(Target(str(usb)), office.genesis_hash))
     attach_target(office.folder, choice)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(time, "time", lambda: earlier_s)
+    with clock_at(earlier_s):
         update_target(office.folder)
     join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
     update_target(office.folder)

@@ -27,7 +27,7 @@ from gridpact.community.actions.issuance.close import close
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.office import Office
 from gridpact.community.readings.formats import forget_format
-from gridpact.community.readings.inbox import Reason, list_held
+from gridpact.community.readings.inbox import Reason, list_held, read_file_state
 
 LATER_S = 4_000_000_000
 """A time at which every file is old enough and every day is past."""
@@ -154,7 +154,8 @@ def test_files_that_are_being_written_are_left_alone(office, inbox):
     path = day_file(inbox, DAY)
     os.utime(path, (1000, 1000))  # as a copy that preserves the time of its original
     shutil.copy(path, inbox / "next.csv.part")
-    assert process(office, path.stat().st_ctime + 59) == ({}, [], [], [path.name], [], {}, [])
+    changed_s = read_file_state(path).changed_ns / 1e9
+    assert process(office, changed_s + 59) == ({}, [], [], [path.name], [], {}, [])
 
 
 def test_a_file_that_changes_while_it_is_read_is_not_imported(office, inbox, monkeypatch):

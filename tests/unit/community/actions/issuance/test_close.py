@@ -11,6 +11,7 @@ import pytest
 from msgspec import structs
 from pypdf import PdfReader
 from tests.support import community_folder
+from tests.support.clock import move_clock
 from tests.support.community_folder import (
     ADA,
     SUN,
@@ -48,8 +49,8 @@ def build_november(parent):
 
 
 @pytest.fixture
-def office(tmp_path, monkeypatch):
-    monkeypatch.setattr(clock, "today", lambda *_: community_folder.BOOKED)
+def office(tmp_path):
+    move_clock(community_folder.BOOKED)
     return copy_office(build_november, tmp_path)
 
 

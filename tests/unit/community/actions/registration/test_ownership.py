@@ -8,6 +8,7 @@ from datetime import date
 from unittest.mock import patch
 
 import pytest
+from tests.support.clock import clock_at
 from tests.support.community_folder import ADA, BEN, SUN, join, new_office, take
 from tests.support.contract_market import new_market
 from tests.support.ended_days import end_period
@@ -49,7 +50,7 @@ UNMARKED = f"2;Roof;{SUN};Erzeugung;{DAYS};{OWN_IBAN};\n"
 def without_pdfs_in_december():
     with (
         patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF"),
-        patch("gridpact.community.clock.today", lambda *_: date(2026, 12, 5)),
+        clock_at(date(2026, 12, 5)),
     ):
         yield
 
