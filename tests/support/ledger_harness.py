@@ -609,8 +609,9 @@ class Bench:
 
     def groups(self) -> dict[str, set[str]]:
         """Return all non-empty key groups of the state."""
-        groups = self.application.state._groups
-        return {name: set(keys) for name, keys in groups.items() if keys}
+        entries = self.application.state.entries
+        packed = [f"{name}/{suffix}" for name, packs in entries._packs.items() for suffix in packs]
+        return {name: set(entries.list_group(name)) for name in (*entries._groups, *packed)}
 
     def check(self) -> None:
         """Assert the invariants that must hold after every block."""

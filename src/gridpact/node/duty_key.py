@@ -77,9 +77,9 @@ def open_duty_author(folder: Path, entries: Mapping[str, Entry]) -> Author:
         text = "is encrypted, as in every backup; start the node once with the office's passphrase"
         raise InputError([Problem(str(folder / SEALED_DUTY_KEY), text)])
     parties = {
-        name.removeprefix("party/"): entry.value
-        for name, entry in entries.items()
-        if isinstance(entry.value, Party)
+        name.removeprefix("party/"): value
+        for name in entries
+        if name.startswith("party/") and isinstance(value := entries[name].value, Party)
     }
     for name, party in parties.items():
         if party.roles & ~int(Role.MEMBER | Role.METER):

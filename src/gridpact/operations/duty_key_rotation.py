@@ -110,7 +110,7 @@ def prepare_duty_key(folder: Path) -> tuple[str, bytes]:
 def _open_author(folder: Path) -> tuple[Author, Party]:
     wait_until_current(folder / LEDGER)
     with read_ledger(folder / LEDGER) as view:
-        author = open_duty_author(folder, dict(view.store.entries()))
+        author = open_duty_author(folder, dict(view.store.read_entries(only="party")))
         return author, cast("Party", view.party(author.party))
 
 

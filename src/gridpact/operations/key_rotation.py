@@ -76,7 +76,7 @@ def rotate_signing_key(home: Path, passphrase: bytes | None) -> bytes:
         if seat is None:
             text = f"{name} has no active seat; only a validator that has one can rotate its key"
             raise InputError([Problem(str(home), text)])
-        author = open_duty_author(home, dict(view.store.entries()))
+        author = open_duty_author(home, dict(view.store.read_entries(only="party")))
     body = build_rotation(home, seat.consensus_key, passphrase)
     submit_rotation(home, author, body)
     return body.consensus_key

@@ -144,7 +144,7 @@ class NodeService:
             read = partial(read_ledger, self.folder / LEDGER)
             with read() as view:
                 genesis = view.genesis
-                author = open_duty_author(self.folder, dict(view.store.entries()))
+                author = open_duty_author(self.folder, dict(view.store.read_entries(only="party")))
                 is_operator = author.party in view.holders(Role.OPERATOR)
             clock = RunningClock(
                 lambda: compute_market_time_s(genesis, time.time()), _get_speed(genesis)

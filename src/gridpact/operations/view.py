@@ -124,7 +124,7 @@ class StateView(EntriesView):
         if group_of is of_kind or (group_of is of_zone and rest.count("/") == 1):
             group = name if group_of is of_kind else of_zone(prefix)
             return sorted(key for key in self._state.group(group) if key.startswith(prefix))
-        return super().keys(prefix)
+        return self._state.entries.list_keys(prefix)
 
 
 class StoreView(LedgerView):

@@ -49,8 +49,6 @@ class WrittenBench(Bench):
         Bench.__init__(bench, bench.store.genesis, keys)
         tip = bench.store.tip()
         assert tip is not None
-        bench.application.state.entries.clear()
-        bench.application.state._groups.clear()
         bench.application.restore(bench.store.entries(), *tip)
         for key, entry in bench.application.state.entries.items():
             if isinstance(entry.value, Party):

@@ -41,7 +41,7 @@ def apply_close_account(claimed: DeferredContext, body: CloseAccount, _: None) -
     metering = draft.get(metering_key(member), Metering)
     if account is None or metering is None:
         return Verdict.UNKNOWN_PARTY
-    present = _keys(draft)
+    present = _keys(draft, member)
     if (
         _must_remain(claimed.rules, draft, member)
         or account.available_nano < 0
@@ -55,7 +55,9 @@ def apply_close_account(claimed: DeferredContext, body: CloseAccount, _: None) -
         legs = Leg(account_key(member), -amount, 0), Leg(BANK, amount, 0)
         if (verdict := post_transfer(claimed, member, -amount, legs)) != Verdict.ACCEPTED:
             return verdict
-        present = _keys(draft)  # The payout may have begun the member's history of bookings.
+        present = _keys(
+            draft, member
+        )  # The payout may have begun the member's history of bookings.
     leaves = []
     for key in _keys_to_delete(claimed.rules, draft, present, member):
         entry = draft.entry(key)
@@ -88,9 +90,9 @@ def concerns(sender: str, body: Wire, parties: set[str]) -> bool:
     return sender in parties or any(getattr(body, name, None) in parties for name in SUBJECT_FIELDS)
 
 
-def _keys(draft: Draft) -> set[str]:
-    """Return all state keys, including staged writes."""
-    present = set(draft.state.entries)
+def _keys(draft: Draft, member: str) -> set[str]:
+    """Return at least the keys of all slots and of the member, including staged writes."""
+    present = {key for key in draft.state.entries if member in key or key.startswith("slot/")}
     for key, entry in draft.writes.items():
         (present.discard if entry is None else present.add)(key)
     return present

@@ -59,7 +59,7 @@ def is_dropped(suspension: SuspendKey, key: str, body: type[Wire]) -> bool:
 def _cancel_orders(call: Call) -> None:
     """Cancel every order that the sender could still cancel, since a thief may have placed it."""
     draft = call.draft
-    for key in sorted(key for key in draft.state.entries if key.startswith("slot/")):
+    for key in draft.state.entries.list_keys("slot/"):
         _, market, start = key.split("/")
         start_s, mechanism = int(start), call.rules.mechanism(market)
         if is_gate_open(call, market, start_s, draft.require(key, SlotState)):
@@ -69,7 +69,7 @@ def _cancel_orders(call: Call) -> None:
         call.rules.kinds[Kind.GOODS_CANCEL].handler,
         f"goods-orders/{call.sender}/",
     )
-    for key in sorted(key for key in draft.state.entries if key.startswith(prefix)):
+    for key in draft.state.entries.list_keys(prefix):
         register, _, good = key.removeprefix(prefix).partition("/")
         for order in draft.require(key, GoodsOrders).orders:
             cancel_goods(call, CancelGoodsOrder(register, good, order.nonce), None)

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import starmap
 from typing import cast
 
 import msgspec
@@ -167,11 +168,13 @@ class Application(Executor):
         self, entries: Iterable[tuple[str, Entry]], height: int, last_hash: bytes, time_s: int = 0
     ) -> None:
         """Continue from stored entries instead of from genesis."""
-        contents: dict[bytes, bytes | None] = {}
-        for key, entry in entries:
-            self.state.put(key, entry)
-            contents[key.encode()] = entry.content()
-        self.state_map = StateMap.empty().with_changes(contents)
+
+        def load(key: str, entry: Entry) -> tuple[bytes, bytes]:
+            self.state.entries.load(key, entry)
+            return key.encode(), entry.content()
+
+        self.state.entries.clear()
+        self.state_map = StateMap.from_contents(starmap(load, entries))
         self.height = height
         self.last_hash = last_hash
         self.time_s = time_s
@@ -382,6 +385,7 @@ class Application(Executor):
     def commit(self, result: BlockResult) -> None:
         """Make an executed block the current state, once it is durable."""
         self.state_map = result.state_map
+        self.state.entries.pack_idle(result.changes)
         self.height = result.record.height
         self.last_hash = record_hash(result.record)
         self.time_s = result.record.time_s

@@ -120,8 +120,8 @@ def _final_days(rules: Rules, draft: Draft) -> list[_Day]:
                 for start_s in draft.require(key, FinalSlots).starts_s
             ],
         )
-        for key in sorted(draft.state.entries)
-        if market is not None and key.startswith(prefix)
+        for key in draft.state.entries.list_keys(prefix)
+        if market is not None
     ]
 
 

@@ -7,9 +7,7 @@ Apart from accounts and secrets, the kernel does not interpret values.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from enum import Enum
+from collections.abc import Iterable, Mapping, Sequence
 from hashlib import sha256
 from typing import ClassVar
 
@@ -28,6 +26,10 @@ from gridpact.core.codec import (
 from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
 from gridpact.ledger.kernel.archive import ArchivedEntry, archive_leaf
+from gridpact.ledger.kernel.entries import Entries
+from gridpact.ledger.kernel.namespaces import Entry as Entry  # noqa: PLC0414
+from gridpact.ledger.kernel.namespaces import Namespace as Namespace  # noqa: PLC0414
+from gridpact.ledger.kernel.namespaces import Privacy as Privacy  # noqa: PLC0414
 from gridpact.ledger.kernel.salts import hmac_of
 from gridpact.ledger.kernel.trees import Frontier, leaf_hash, merkle_root
 
@@ -62,48 +64,8 @@ class Secret(Wire, frozen=True):
     secret: Hash
 
 
-class Privacy(Enum):
-    """Visibility of a namespace's values, which determines how they are salted."""
-
-    PUBLIC = "public"
-    """Visible to everyone and unsalted."""
-    OWNED = "owned"
-    """Visible to the owner (the key's second segment) and salted from the owner's secret."""
-    SEALED = "sealed"
-    """Visible to holders of the originating payload and salted with that payload's salt."""
-
-
 _OWNED, _SEALED = Privacy.OWNED, Privacy.SEALED
 """Aliases that avoid the slow enum attribute lookup for every write."""
-
-
-@dataclass(frozen=True, slots=True)
-class Namespace:
-    """A key prefix `<name>/...` with the type and visibility of its values."""
-
-    name: str
-    wire_type: type[Wire]
-    privacy: Privacy
-    group: Callable[[str], str] | None = None
-    """Maps a key to the name of its group, a secondary index that barriers iterate over."""
-
-
-class Entry(msgspec.Struct, frozen=True, gc=False):
-    """A value with its salt."""
-
-    value: Wire
-    salt: bytes
-    """Salt of the commitment; empty for public values."""
-    phase: int
-    """Number of the phase in which the entry was written. An owned value keeps its salt when it is
-    rewritten in the same phase.
-    """
-    encoded: bytes
-    """Canonical bytes of the value, cached for the state map, the store and archives."""
-
-    def content(self) -> bytes:
-        """Return the commitment stored in the state map: sha256(salt || canonical value)."""
-        return sha256(self.salt + self.encoded).digest()
 
 
 class Leg(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -163,8 +125,7 @@ class State:
 
     def __init__(self, namespaces: Iterable[Namespace]) -> None:
         self.namespaces = {namespace.name: namespace for namespace in namespaces}
-        self.entries: dict[str, Entry] = {}
-        self._groups: dict[str, dict[str, None]] = {}
+        self.entries = Entries(self.namespaces)
 
     def namespace(self, key: str) -> Namespace:
         """Return the namespace that `key` belongs to; KeyError when there is none."""
@@ -172,7 +133,7 @@ class State:
 
     def group(self, name: str) -> Iterable[str]:
         """Return the keys of a group in arbitrary order."""
-        return self._groups.get(name, ())
+        return self.entries.list_group(name)
 
     def draft(self, phase: int) -> Draft:
         """Begin a transaction in the given phase."""
@@ -180,10 +141,7 @@ class State:
 
     def put(self, key: str, entry: Entry) -> None:
         """Set one entry and add its key to its group."""
-        self.entries[key] = entry
-        group_of = self.namespace(key).group
-        if group_of is not None:
-            self._groups.setdefault(group_of(key), {})[key] = None
+        self.entries.add(key, entry)
 
     def apply(
         self, writes: Mapping[str, Entry | None], listed: Mapping[str, Mapping[str, bool]]
@@ -193,21 +151,7 @@ class State:
         Args:
             listed: for each group, whether each written key belongs to it afterwards.
         """
-        entries = self.entries
-        for key, entry in writes.items():
-            if entry is None:
-                entries.pop(key, None)
-            else:
-                entries[key] = entry
-        for name, keys in listed.items():
-            members = self._groups.setdefault(name, {})
-            for key, present in keys.items():
-                if present:
-                    members[key] = None
-                else:
-                    members.pop(key, None)
-            if not members:
-                del self._groups[name]
+        self.entries.apply(writes, listed)
 
 
 class Draft:

@@ -11,6 +11,8 @@ Nodes are immutable and shared, so older maps stay usable. Keys are opaque and c
 
 For domain separation, these tags differ from the tags 00 and 01 in `trees`.
 
+In memory, a subtree with few keys is one byte string, and its nodes are hashed again when needed.
+
 Source: [JMT21], the shape. Ours: all nodes are binary and carry no version.
 """
 
@@ -35,6 +37,9 @@ DEPTH_MAX: Final = 256
 """Number of bits in a key hash, and therefore the maximum path length."""
 
 _HASH_SIZE: Final = 32
+_LEAF_SIZE: Final = 2 * _HASH_SIZE
+_BUCKET_LEAVES: Final = 5
+"""Most leaves in a bucket. Larger buckets need less memory, but more hashing for each change."""
 _KEY: Final = b"\x02"
 _LEAF: Final = b"\x03"
 _INNER: Final = b"\x04"
@@ -63,38 +68,33 @@ class MapProof(Wire, frozen=True):
 # than doubled the time of a batch on 200,000 leaves.
 
 
-class _Empty(msgspec.Struct, frozen=True, gc=False, eq=False):
-    """A subtree without keys; `_EMPTY` is the only one."""
+@final
+class _Bucket(msgspec.Struct, frozen=True, gc=False, eq=False):
+    """A subtree with at most `_BUCKET_LEAVES` keys."""
 
     hash: bytes
-    """32 zero bytes."""
+    leaves: bytes
+    """key hash || content of each key, in ascending order."""
 
-
-class _Leaf(msgspec.Struct, frozen=True, gc=False, eq=False):
-    """A subtree with one key."""
-
-    hash: bytes
-    """sha256(03 || key hash || content)."""
-    path: int
-    """The key hash as an integer; bit 255 selects the branch at the root."""
-    content: bytes
-    """Hash of the key's value."""
+    def split(self) -> list[bytes]:
+        data = self.leaves
+        return [data[at : at + _LEAF_SIZE] for at in range(0, len(data), _LEAF_SIZE)]
 
 
 @final
 class _Inner(msgspec.Struct, frozen=True, gc=False, eq=False):
-    """A subtree with two keys or more."""
+    """A subtree with more keys than a bucket holds."""
 
     hash: bytes
     """sha256(04 || hash of left || hash of right)."""
-    left: _Empty | _Leaf | _Inner
+    left: _Bucket | _Inner
     """Keys whose next bit is 0."""
-    right: _Empty | _Leaf | _Inner
+    right: _Bucket | _Inner
     """Keys whose next bit is 1."""
 
 
-_Node = _Empty | _Leaf | _Inner
-_EMPTY: Final = _Empty(EMPTY_ROOT)
+_Node = _Bucket | _Inner
+_EMPTY: Final = _Bucket(EMPTY_ROOT, b"")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -114,6 +114,19 @@ class StateMap:
         True
         """
         return StateMap(_EMPTY, 0)
+
+    @staticmethod
+    def from_contents(contents: Iterable[tuple[bytes, bytes]]) -> StateMap:
+        """Return the map of distinct keys and their content hashes, without holding the keys."""
+        # Sorting all leaves at once would take more memory than the map itself.
+        parts = [bytearray() for _ in range(16)]
+        for key, content in contents:
+            leaf = sha256(_KEY + key).digest() + content
+            parts[leaf[0] >> 4] += leaf
+        result = StateMap.empty()
+        while parts:
+            result = result._apply(_Bucket(b"", bytes(parts.pop())).split())  # noqa: SLF001
+        return result
 
     @property
     def root(self) -> bytes:
@@ -135,7 +148,13 @@ class StateMap:
         Raises:
             InvariantError: a content is not 32 bytes long.
         """
-        batch = _Batch(changes)
+        for content in changes.values():
+            if content is not None and len(content) != _HASH_SIZE:
+                raise InvariantError(f"a content hash of {len(content)} bytes; 32 are needed")
+        return self._apply([key_hash(key) + (content or b"") for key, content in changes.items()])
+
+    def _apply(self, updates: list[bytes]) -> StateMap:
+        batch = _Batch(updates)
         top = batch.apply_to(self._top)
         return StateMap(top, self._count + batch.added)
 
@@ -149,11 +168,21 @@ class StateMap:
             height -= 1
             left, right = node.left, node.right
             node, sibling = (right, left) if path >> height & 1 else (left, right)
-            siblings.append(None if isinstance(sibling, _Empty) else sibling.hash)
+            siblings.append(None if sibling is _EMPTY else sibling.hash)
+        leaves = node.split()
+        while len(leaves) > 1:
+            height -= 1
+            sides: tuple[list[bytes], list[bytes]] = [], []
+            for leaf, leaf_path in zip(leaves, _list_paths(leaves), strict=True):
+                sides[(leaf_path ^ path) >> height & 1].append(leaf)
+            leaves, beside = sides
+            siblings.append(
+                _hash_range(beside, _list_paths(beside), 0, len(beside), height) if beside else None
+            )
         siblings.reverse()
         other = None
-        if isinstance(node, _Leaf) and node.path != path:
-            other = MapLeaf(node.path.to_bytes(_HASH_SIZE, "big"), node.content)
+        if leaves and not leaves[0].startswith(key_hash(key)):
+            other = MapLeaf(leaves[0][:_HASH_SIZE], leaves[0][_HASH_SIZE:])
         return MapProof(tuple(siblings), other)
 
 
@@ -166,18 +195,19 @@ def key_hash(key: bytes) -> bytes:
 def compute_sorted_root(leaves: Iterable[tuple[bytes, bytes]]) -> bytes:
     """Return the root of (key hash, content) pairs in ascending order, without building the map."""
     nodes = (
-        _Leaf(sha256(_LEAF + path + content).digest(), int.from_bytes(path, "big"), content)
+        (int.from_bytes(path, "big"), sha256(_LEAF + path + content).digest())
         for path, content in leaves
     )
     first, second = next(nodes, None), next(nodes, None)
 
     def hash_subtree(prefix: int, height: int) -> bytes:
         nonlocal first, second
-        if first is None or first.path >> height != prefix:
+        if first is None or first[0] >> height != prefix:
             return EMPTY_ROOT
-        if second is None or second.path >> height != prefix:
-            leaf, first, second = first, second, next(nodes, None)
-            return leaf.hash
+        if second is None or second[0] >> height != prefix:
+            _, leaf_hash = first
+            first, second = second, next(nodes, None)
+            return leaf_hash
         left = hash_subtree(2 * prefix, height - 1)
         return sha256(_INNER + left + hash_subtree(2 * prefix + 1, height - 1)).digest()
 
@@ -240,25 +270,33 @@ def _is_hash(value: object) -> bool:
     return isinstance(value, bytes) and len(value) == _HASH_SIZE
 
 
-def _pair(first: _Leaf, second: _Leaf, height: int) -> _Inner:
-    """Build a two-leaf subtree: a fork at the first differing bit and a chain of nodes above it."""
-    fork = (first.path ^ second.path).bit_length() - 1
-    left, right = (second, first) if first.path >> fork & 1 else (first, second)
-    node = _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
-    for bit in range(fork + 1, height):
-        if first.path >> bit & 1:
-            node = _Inner(sha256(_INNER + EMPTY_ROOT + node.hash).digest(), _EMPTY, node)
-        else:
-            node = _Inner(sha256(_INNER + node.hash + EMPTY_ROOT).digest(), node, _EMPTY)
+def _list_paths(leaves: list[bytes]) -> list[int]:
+    """Return the key hashes as integers; bit 255 selects the branch at the root."""
+    return [int.from_bytes(leaf[:_HASH_SIZE]) for leaf in leaves]
+
+
+def _hash_range(leaves: list[bytes], paths: list[int], low: int, high: int, height: int) -> bytes:
+    """Hash the subtree of this height with a non-empty range of ascending leaves."""
+    if high - low == 1:
+        return sha256(_LEAF + leaves[low]).digest()
+    path = paths[low]
+    bit = (path ^ paths[high - 1]).bit_length() - 1
+    middle = bisect_left(paths, (path >> bit | 1) << bit, low, high)
+    left = _hash_range(leaves, paths, low, middle, bit)
+    node = sha256(_INNER + left + _hash_range(leaves, paths, middle, high, bit)).digest()
+    # Above the first bit in which the paths differ, each node has an empty sibling.
+    while (bit := bit + 1) < height:
+        pair = EMPTY_ROOT + node if path >> bit & 1 else node + EMPTY_ROOT
+        node = sha256(_INNER + pair).digest()
     return node
 
 
-def _build(leaves: list[_Leaf], paths: list[int], low: int, high: int, height: int) -> _Node:
-    """Build the subtree of this height with the leaves in a range of ascending paths."""
-    if high - low == 2:
-        return _pair(leaves[low], leaves[low + 1], height)
-    if high - low < 2:
-        return leaves[low] if high > low else _EMPTY
+def _build(leaves: list[bytes], paths: list[int], low: int, high: int, height: int) -> _Node:
+    """Build the subtree of this height with a range of ascending leaves."""
+    if high == low:
+        return _EMPTY
+    if high - low <= _BUCKET_LEAVES:
+        return _Bucket(_hash_range(leaves, paths, low, high, height), b"".join(leaves[low:high]))
     height -= 1
     middle = bisect_left(paths, (paths[low] >> height | 1) << height, low, high)
     left = _build(leaves, paths, low, middle, height)
@@ -269,29 +307,14 @@ def _build(leaves: list[_Leaf], paths: list[int], low: int, high: int, height: i
 class _Batch:
     """Updates sorted by path, so that the updates below any node form a contiguous range."""
 
-    __slots__ = ("_leaves", "_paths", "added")
+    __slots__ = ("_paths", "_updates", "added")
 
-    added: int
-    """Net number of keys added by applying the batch."""
-    _paths: list[int]
-    """Paths of the updated keys, ascending."""
-    _leaves: list[_Leaf | None]
-    """New leaf of each path, or None to remove the key."""
-
-    def __init__(self, changes: Mapping[bytes, bytes | None]) -> None:
+    def __init__(self, updates: list[bytes]) -> None:
         self.added = 0
-        self._paths = []
-        self._leaves = []
-        contents = {key_hash(key): content for key, content in changes.items()}
-        for hashed_key in sorted(contents):
-            path, content = int.from_bytes(hashed_key, "big"), contents[hashed_key]
-            leaf = None
-            if content is not None:
-                if len(content) != _HASH_SIZE:
-                    raise InvariantError(f"a content hash of {len(content)} bytes; 32 are needed")
-                leaf = _Leaf(sha256(_LEAF + hashed_key + content).digest(), path, content)
-            self._paths.append(path)
-            self._leaves.append(leaf)
+        """Net number of keys added by applying the batch."""
+        self._updates = sorted(updates)
+        """key hash || content of each new leaf, and the key hash alone of each removed one."""
+        self._paths = _list_paths(self._updates)
 
     def apply_to(self, top: _Node) -> _Node:
         """Return the whole tree after all changes."""
@@ -299,11 +322,9 @@ class _Batch:
 
     def _apply_range(self, node: _Node, low: int, high: int, height: int) -> _Node:
         """Apply a non-empty range of updates to a subtree of the given height."""
-        paths = self._paths
-        if type(node) is not _Inner:
-            if high - low == 1:
-                return self._apply_at_end(node, paths[low], self._leaves[low], height)
+        if type(node) is _Bucket:
             return self._rebuild(node, low, high, height)
+        paths = self._paths
         height -= 1
         left, right = node.left, node.right
         prefix = paths[low] >> height
@@ -315,35 +336,27 @@ class _Batch:
             middle = bisect_left(paths, (prefix | 1) << height, low, high)
             left = self._apply_range(left, low, middle, height)
             right = self._apply_range(right, middle, high, height)
-        # A single leaf replaces its parent, and so does an empty subtree.
-        if left is _EMPTY and type(right) is not _Inner:
-            return right
-        if right is _EMPTY and type(left) is not _Inner:
-            return left
-        return _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
+        node_hash = sha256(_INNER + left.hash + right.hash).digest()
+        if type(left) is _Bucket and type(right) is _Bucket:
+            size = len(left.leaves) + len(right.leaves)
+            if size <= _LEAF_SIZE:  # A single leaf replaces its parent, as does an empty subtree.
+                return left if left.leaves else right
+            if size <= _BUCKET_LEAVES * _LEAF_SIZE:
+                return _Bucket(node_hash, left.leaves + right.leaves)
+        return _Inner(node_hash, left, right)
 
-    def _apply_at_end(
-        self, node: _Empty | _Leaf, path: int, leaf: _Leaf | None, height: int
-    ) -> _Node:
-        """Apply an update to the leaf or empty subtree at the end of its path."""
-        if isinstance(node, _Leaf) and node.path == path:
-            if leaf is not None:
-                return leaf
-            self.added -= 1
-            return _EMPTY
-        if leaf is None:
-            return node
-        self.added += 1
-        return _pair(node, leaf, height) if isinstance(node, _Leaf) else leaf
-
-    def _rebuild(self, node: _Empty | _Leaf, low: int, high: int, height: int) -> _Node:
-        """Apply two or more updates to a subtree with at most one key."""
-        leaves = [leaf for leaf in self._leaves[low:high] if leaf is not None]
-        if isinstance(node, _Leaf):
-            self.added -= 1
-            at = bisect_left(self._paths, node.path, low, high)
-            if at == high or self._paths[at] != node.path:
-                leaves.append(node)
-                leaves.sort(key=lambda leaf: leaf.path)
+    def _rebuild(self, bucket: _Bucket, low: int, high: int, height: int) -> _Node:
+        """Apply a range of updates to a bucket, which may outgrow its size."""
+        leaves = bucket.split()
+        paths = _list_paths(leaves)
+        self.added -= len(leaves)
+        for index in range(low, high):
+            path = self._paths[index]
+            at = bisect_left(paths, path)
+            if at < len(paths) and paths[at] == path:
+                del paths[at], leaves[at]
+            if len(update := self._updates[index]) == _LEAF_SIZE:
+                paths.insert(at, path)
+                leaves.insert(at, update)
         self.added += len(leaves)
-        return _build(leaves, [leaf.path for leaf in leaves], 0, len(leaves), height)
+        return _build(leaves, paths, 0, len(leaves), height)

@@ -12,8 +12,9 @@ ESSENTIAL_ROLES = (Role.OPERATOR, Role.PRICE_AUTHORITY, Role.METERING_OPERATOR)
 
 
 def read_parties(draft: Draft) -> dict[str, Party]:
-    """Return all parties by name. This scans the whole state, so it suits only rare changes."""
-    keys = {key for key in (*draft.state.entries, *draft.writes) if key.startswith("party/")}
+    """Return all parties by name."""
+    keys = {key for key in draft.writes if key.startswith("party/")}
+    keys.update(draft.state.entries.list_keys("party/"))
     return {key.removeprefix("party/"): draft.require(key, Party) for key in keys}
 
 

@@ -33,6 +33,7 @@ from gridpact.core.model.certificates import PowerLimits
 from gridpact.core.model.preferences import Preference
 from gridpact.core.model.trace_jobs import ProviderStanding, TraceJob
 from gridpact.ledger.kernel import Account, Draft, Namespace, Privacy, Secret
+from gridpact.ledger.kernel.namespaces import of_slot as of_slot  # noqa: PLC0414
 from gridpact.ledger.rules.transactions import Ballot, Claim, Endorsement, Kind, MoneyPayload
 from gridpact.ledger.settlement.composite_score import CompositeParts, RoundEnergy
 from gridpact.ledger.settlement.score_parts import ScoreParts
@@ -248,12 +249,6 @@ def ended_job_key(grid_company: str, nonce: int) -> str:
 def provider_key(provider: str) -> str:
     """Return the key of a trace provider's strikes; it is absent until the first wrong result."""
     return f"provider/{provider}"
-
-
-def of_slot(key: str) -> str:
-    """Return the index name for a member's slot or day entry: its key without the owner segment."""
-    namespace, _, rest = key.split("/", 2)
-    return f"{namespace}/{rest}"
 
 
 def of_kind(key: str) -> str:

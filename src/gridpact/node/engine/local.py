@@ -11,9 +11,11 @@ from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Application
+from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import Transaction
+from gridpact.ledger.kernel.namespaces import of_slot
 from gridpact.node.engine.clock import describe_lag, read_header_time_s
 from gridpact.node.engine.identity import engine_state
 from gridpact.node.engine.intake import Intake, Outcome
@@ -21,6 +23,9 @@ from gridpact.node.engine.port import QueryResult
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.storage.integrity import check_soundness, remedy
 from gridpact.node.storage.store import LedgerStore
+
+PACKED_NAMESPACES = frozenset(name for name, leaf in LEAVES.items() if leaf.group is of_slot)
+"""Namespaces whose entries the state keeps encoded until they are read."""
 
 
 @dataclass(slots=True)
@@ -71,7 +76,8 @@ class LiveLedger:
         check_soundness(store)
         tip = store.tip() or (0, application.genesis_hash)
         time_s = store.record(tip[0]).time_s if tip[0] else 0
-        application.restore(store.entries(self._known), *tip, time_s)
+        # The root covers every byte, so values need not be decoded to find damage.
+        application.restore(store.entries(self._known, PACKED_NAMESPACES), *tip, time_s)
         if tip[0] and application.state_map.root != store.record(tip[0]).market_root:
             raise StoreError(
                 f"{store.folder}: the stored state does not match the root of block {tip[0]}; "

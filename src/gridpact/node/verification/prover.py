@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError, Problem, StoreError
@@ -19,7 +19,7 @@ from gridpact.ledger.kernel.proofs import (
 )
 from gridpact.ledger.kernel.statemap import StateMap
 from gridpact.ledger.kernel.trees import inclusion_proof, leaf_hash, merkle_root
-from gridpact.node.engine.local import ResidentState
+from gridpact.node.engine.local import PACKED_NAMESPACES, ResidentState
 from gridpact.node.storage.store import LedgerStore
 
 
@@ -47,18 +47,29 @@ def prove_states(
         raise InputError([Problem(str(store.folder), "has no block yet; nothing can be proved")])
     record = store.record(last[0])
     resident = resident or ResidentState()
+    entries: Mapping[str, Entry]
     if (application := resident.application) and application.state_map.root == record.market_root:
         entries, state_map = application.state.entries, application.state_map
     else:
-        entries = dict(store.entries(resident.known))
-        state_map = StateMap.empty().with_changes(
-            {name.encode(): entry.content() for name, entry in entries.items()}
-        )
+        entries, state_map = _read_state(store, set(keys))
     if state_map.root != record.market_root:
         raise StoreError(
             f"{store.folder}: the stored state is damaged; run `gridpact ledger audit`"
         )
     return [state_proof(record, _build_claim(store, entries, state_map, key)) for key in keys]
+
+
+def _read_state(store: LedgerStore, keys: set[str]) -> tuple[dict[str, Entry], StateMap]:
+    """Return the entries of some keys and of the archives' roots, and the whole state's map."""
+    entries = {}
+
+    def read_contents() -> Iterator[tuple[bytes, bytes]]:
+        for key, entry in store.entries(encoded=PACKED_NAMESPACES):
+            if key in keys or key.startswith(archive_key("")):
+                entries[key] = entry
+            yield key.encode(), entry.content()
+
+    return entries, StateMap.from_contents(read_contents())
 
 
 def _build_claim(

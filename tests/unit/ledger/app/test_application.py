@@ -542,7 +542,11 @@ def test_restored_application_matches_the_original(cut: int) -> None:
     assert again.application.info() == live.application.info()
     assert again.market_root == live.market_root
     assert execute_blocks(again, blocks[cut:]) == execute_blocks(live, blocks[cut:])
-    assert again.application.state.entries == live.application.state.entries
+    restored, kept = (
+        {key: (entry.value, entry.salt) for key, entry in bench.application.state.entries.items()}
+        for bench in (again, live)
+    )
+    assert restored == kept
     assert again.groups() == live.groups()
 
 

@@ -182,7 +182,7 @@ def test_deleted_keys_leave_their_groups() -> None:
     later.commit()
     assert list(state.group("note/x")) == []
     assert "note/ann/x" not in state.entries
-    assert "note/x" not in state._groups  # empty groups must not accumulate as slots are archived
+    assert "note/x" not in state.entries._groups  # Empty groups must not accumulate.
 
 
 def test_a_namespace_without_groups_lists_nothing() -> None:

@@ -162,6 +162,7 @@ def test_content_of_the_wrong_length_rejects_the_whole_batch(content: bytes) -> 
 
 def test_a_batch_hashes_each_changed_node_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the keys, their leaves and the inner nodes on their paths are hashed, once each."""
+    monkeypatch.setattr(statemap, "_BUCKET_LEAVES", 1)  # A bucket is hashed as a whole.
     tree = EMPTY.with_changes(many(2000))
     changes = {b"key %d" % i: A for i in range(0, 2000, 10)}
     touched = {
