@@ -74,7 +74,8 @@ class _Readings(NamedTuple):
     ) -> list[Request]:
         market, what = self.plan.market.market, _describe(self.plan)
         requests = build_allotment(market, self.starts[0], self.members, allocations, connections)
-        return [request._replace(what=what, due_s=due_s) for request in requests]
+        day = self.plan.day.day
+        return [request._replace(what=what, due_s=due_s, settles_day=day) for request in requests]
 
 
 def allocate_carbon(folder: Path, context: Context) -> Iterator[Step]:

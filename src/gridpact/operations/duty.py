@@ -33,6 +33,8 @@ class Context(NamedTuple):
     """The unfinished days of a simulation, whose ledger has no timetable."""
     on_solved: Callable[[object], None] = lambda _: None
     """Receives a solver's whole result, of which the ledger stores only a part."""
+    is_held: Callable[[Request], bool] = lambda _: False
+    """Tells whether the loop would hold a request back, for example after its rejection."""
 
     def list_plans(self) -> Sequence[DayPlan]:
         """Return the market's unfinished days in chronological order."""
@@ -56,6 +58,8 @@ class Request(NamedTuple):
     stage: Hashable = None
     """The state that the transaction advances, if equal transactions take successive steps. The
     loop would otherwise hold the next step back, as a repetition that has no effect."""
+    settles_day: str = ""
+    """The day whose settlement the transaction is a step of. Days are settled one at a time."""
 
 
 class Wake(NamedTuple):

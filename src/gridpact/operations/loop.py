@@ -185,13 +185,12 @@ class Loop:
         result = _Round(self._clock.now_s())
         self._collect_flights(result)
         self._holds = {key: hold for key, hold in self._holds.items() if hold[0] > result.now_s}
-        plan = self._planner.plan(result.now_s, set(self._flights))
+        plan = self._planner.plan(result.now_s, set(self._flights), self._holds)
         for name, error in plan.errors.items():
             self._note_error(result, name, error, "node")
         batches: dict[str, _Batch] = {}
-        for assignment, request in self._apply_standby(
-            [*self._select_requests(plan, result)], result
-        ):
+        requests = _limit_to_one_day([*self._select_requests(plan, result)])
+        for assignment, request in self._apply_standby(requests, result):
             batches.setdefault(assignment.author.party, []).append((assignment, request))
         for party, batch in batches.items():
             # After a restart, an earlier batch may still be pending at a validator. A single
@@ -352,6 +351,20 @@ class Loop:
         if sorted(failures) != self.failures:
             self.failures = sorted(failures)
             self._on_failures(self.failures)
+
+
+def _limit_to_one_day(requests: _Batch) -> _Batch:
+    """Leave the settlement of all days but the earliest to later rounds.
+
+    A month in one block would need gigabytes, and no gate could close while it executes.
+    """
+    days = {request.settles_day for _, request in requests} - {""}
+    if len(days) <= 1:
+        return requests
+    first_day = min(days)
+    kept = [item for item in requests if item[1].settles_day in ("", first_day)]
+    # Validators may split a batch into several blocks, so due gates go before the backlog.
+    return sorted(kept, key=lambda item: item[1].kind == Kind.PHASE and bool(item[1].settles_day))
 
 
 def log_failure(name: str, error: Exception) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import cast
 
 from gridpact.core.model import Phase, SlotCarbon, SlotReadings, SlotState
@@ -36,13 +36,19 @@ def build_report(
     """Return the request that reports a meter's readings of consecutive slots."""
     body = ReportBatch(meter.plan.market.market, first_s, meter.owner, meter.meter)
     what = f"{verb} the readings of {meter.meter} for {meter.plan.day.day}"
-    return Request(Kind.READING_BATCH, body, payload, what, due_s)
+    return Request(Kind.READING_BATCH, body, payload, what, due_s, settles_day=meter.plan.day.day)
 
 
-def has_all_readings(view: LedgerView, market: str, start_s: int) -> bool:
-    """Return whether every meter that owes a reading for a slot has a billed one."""
+def has_all_readings(
+    view: LedgerView, market: str, start_s: int, owners: Sequence[str] = ()
+) -> bool:
+    """Return whether every meter that owes a reading for a slot has a billed one.
+
+    Args:
+        owners: the result of `list_owners`, if the caller has it.
+    """
     slot = cast("SlotState", view.value(slot_key(market, start_s)))
-    for owner in _list_owners(view):
+    for owner in owners or list_owners(view):
         stored = view.get(position_key(BILLED, owner, market, start_s), SlotReadings)
         if len(stored.readings if stored else ()) < len(active_meters(view, owner, slot)):
             return False
@@ -52,26 +58,35 @@ def has_all_readings(view: LedgerView, market: str, start_s: int) -> bool:
 def report_readings(context: Context) -> Iterator[Step]:
     """Report each delivered day from its file, and fill the gaps that remain at its deadline."""
     view = context.view
+    owners = list_owners(view)
     for plan in list_plans(view, context.market):
         carbon = view.get(slot_carbon_key(plan.market.market, plan.day.start_s), SlotCarbon)
         # The allocation of carbon closes a day's readings; later files correct only its bills.
         if plan.day.count(Phase.DELIVERED) < plan.day.slots or carbon is not None:
             continue
-        deadline_s, owners = plan.readings_deadline_s, _list_owners(view)
         due_s = compute_estimates_due_s(view, plan, owners, context.now_s)
         yield Wake(due_s)
-        if due_s > deadline_s:  # The day waits for a file.
+        if due_s > plan.readings_deadline_s:  # The day waits for a file.
             continue
-        is_late = context.now_s >= due_s
-        owners = [owner for owner in owners if is_late or _has_file(view, plan, owner)]
-        for meter in list_meter_days(view, plan, owners):
-            if (file := meter.find_billed_file()) is not None and not meter.awaits_witness():
-                if not _is_reported(meter, file):
-                    batch = meter.build_file_batch(file)
-                    yield build_report(meter, plan.day.start_s, batch, "report", None)
-            elif is_late:
-                for first_s, batch in meter.list_late_batches():
-                    yield build_report(meter, first_s, batch, "estimate", deadline_s)
+        reports = list(_list_reports(view, plan, owners, is_late=context.now_s >= due_s))
+        yield from reports
+        # The loop sends one day in a round, but a rejected day must not hold up the later ones.
+        if not all(map(context.is_held, reports)):
+            return
+
+
+def _list_reports(
+    view: LedgerView, plan: DayPlan, owners: list[str], *, is_late: bool
+) -> Iterator[Request]:
+    owners = [owner for owner in owners if is_late or _has_file(view, plan, owner)]
+    for meter in list_meter_days(view, plan, owners):
+        if (file := meter.find_billed_file()) is not None and not meter.awaits_witness():
+            if not _is_reported(meter, file):
+                batch = meter.build_file_batch(file)
+                yield build_report(meter, plan.day.start_s, batch, "report", None)
+        elif is_late:
+            for first_s, batch in meter.list_late_batches():
+                yield build_report(meter, first_s, batch, "estimate", plan.readings_deadline_s)
 
 
 def list_missing_readings(context: Context) -> Iterator[OverdueWork]:
@@ -96,10 +111,11 @@ def list_missing_readings(context: Context) -> Iterator[OverdueWork]:
 
 def list_meters(view: LedgerView, plan: DayPlan) -> Iterator[MeterDay]:
     """Yield all meters that owe readings for an opened day."""
-    return list_meter_days(view, plan, _list_owners(view))
+    return list_meter_days(view, plan, list_owners(view))
 
 
-def _list_owners(view: LedgerView) -> list[str]:
+def list_owners(view: LedgerView) -> list[str]:
+    """Return the members that have a list of meters."""
     return [owner_of(key) for key in view.keys("metering/")]
 
 

@@ -19,7 +19,7 @@ from gridpact.ledger.rules.timetable import (
 )
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.operations.duty import Context, Request, Step, Wake
-from gridpact.operations.metering import has_all_readings
+from gridpact.operations.metering import has_all_readings, list_owners
 from gridpact.operations.view import LedgerView
 
 SETTLED_SLOTS_MAX = 100
@@ -43,7 +43,7 @@ def move_phases(context: Context) -> Iterator[Step]:
     # longer than the time between gate and delivery, and a slot would lapse.
     settled_slots_max = None if context.plans else SETTLED_SLOTS_MAX  # simulated gates wait
     view, now_s = context.view, context.now_s
-    has_readings = partial(has_all_readings, view, context.market.market)
+    has_readings = partial(has_all_readings, view, context.market.market, owners=list_owners(view))
     for plan in context.list_plans():
         phases = [
             replace(phase, starts=phase.starts[:settled_slots_max])
@@ -78,13 +78,17 @@ def _find_follower(plan: DayPlan, phase: DuePhase, now_s: int) -> DuePhase | Non
 def _request_phase(view: LedgerView, plan: DayPlan, phase: DuePhase) -> Request:
     first_s, slots = phase.starts[0], len(phase.starts)
     # The blocks of a simulation have no time, so there a phase must not name one.
-    not_before_s = 0 if view.value(schedule_key(phase.market)) is None else max(0, phase.due_s)
+    is_simulated = view.value(schedule_key(phase.market)) is None
+    not_before_s = 0 if is_simulated else max(0, phase.due_s)
     body = MovePhase(phase.market, 0, phase.phase, first_s, slots, not_before_s)
     # A range is overdue from its first slot on, unless its time depends on the readings.
     is_timed = phase.phase not in _SETTLEMENT
     due_s = compute_phase_due_s(view, plan, phase.phase, first_s) if is_timed else None
     what = _DESCRIPTIONS[phase.phase].format(day=phase.day)
-    return Request(Kind.PHASE, body, what=what, due_s=due_s)
+    settles = phase.phase in (*_SETTLEMENT, Phase.FINAL) and not is_simulated
+    return Request(
+        Kind.PHASE, body, what=what, due_s=due_s, settles_day=phase.day if settles else ""
+    )
 
 
 def apply_deferred(context: Context) -> Iterator[Request]:

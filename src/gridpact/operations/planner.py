@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Hashable, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
+from functools import partial
 from queue import SimpleQueue
 
 from gridpact.core.codec import encode
@@ -80,17 +81,20 @@ class Planner:
             self._worker.abandon()
             self._worker = None
 
-    def plan(self, now_s: int, busy: Collection[str]) -> Plan:
+    def plan(self, now_s: int, busy: Collection[str], held: Collection[Hashable] = ()) -> Plan:
         """Call every duty whose party has the required role and is not in `busy`.
 
         This blocks the event loop on purpose: an engine in this process must not change the state
         while the duties read it.
+
+        Args:
+            held: the fingerprints of the requests that will not be sent.
         """
         if self._timeout_s is None:
-            return self._call_duties(None, now_s, busy)
+            return self._call_duties(None, now_s, busy, held)
         self._hung = {name: thread for name, thread in self._hung.items() if thread.is_alive()}
         worker = self._worker = self._worker or _Worker()
-        future = worker.start(lambda: self._call_duties(worker, now_s, busy))
+        future = worker.start(lambda: self._call_duties(worker, now_s, busy, held))
         while True:
             try:
                 future.exception(self._timeout_s / 4)
@@ -100,11 +104,13 @@ class Planner:
                     # A thread cannot be killed, so the round starts again without that duty.
                     self._hung[current[0]] = worker.thread
                     self.close()
-                    return self.plan(now_s, busy)
+                    return self.plan(now_s, busy, held)
             else:
                 return future.result()
 
-    def _call_duties(self, worker: _Worker | None, now_s: int, busy: Collection[str]) -> Plan:
+    def _call_duties(
+        self, worker: _Worker | None, now_s: int, busy: Collection[str], held: Collection[Hashable]
+    ) -> Plan:
         with self._read() as view:
             plan = Plan(Position(view.phase, {}))
 
@@ -128,7 +134,9 @@ class Planner:
                     return
                 plan.position.nonces[name] = party.nonce
                 steps = []
-                for step in assignment.duty(Context(view, assignment.market, name, now_s)):
+                is_held = partial(_is_held, held, assignment)
+                context = Context(view, assignment.market, name, now_s, is_held=is_held)
+                for step in assignment.duty(context):
                     if worker is not None and worker.is_abandoned:
                         return
                     steps.append(step)
@@ -141,6 +149,10 @@ class Planner:
                 if assignment.author.party not in busy:
                     call(assignment.name, collect_steps, assignment)
         return plan
+
+
+def _is_held(held: Collection[Hashable], assignment: Assignment, request: Request) -> bool:
+    return fingerprint(assignment, request) in held
 
 
 def fingerprint(assignment: Assignment, request: Request) -> Hashable:

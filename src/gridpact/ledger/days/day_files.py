@@ -90,8 +90,21 @@ def sum_points(
     """
     marks = [{*point.estimated, *point.substitute, *point.provisional} for point in points]
 
-    def sum_register(energies_wh: list[int], slot: range) -> int:
-        return slot_wh(energies_wh, *locate_slot(len(energies_wh), day, slot, is_first=is_first))
+    slots = list(starmap(range, pairwise([*starts, day.stop])))
+    has_equal_slots = starts.start == day.start and len(starts) * starts.step == len(day)
+
+    def divide_register(energies_wh: list[int]) -> list[int]:
+        intervals = len(energies_wh)
+        if intervals == len(slots) and has_equal_slots and not is_first:
+            return energies_wh
+        return [
+            slot_wh(energies_wh, *locate_slot(intervals, day, slot, is_first=is_first))
+            for slot in slots
+        ]
+
+    def sum_registers(registers: list[list[int]]) -> list[int]:
+        divided = map(divide_register, filter(None, registers))
+        return list(map(sum, zip([0] * len(slots), *divided, strict=True)))
 
     def is_marked(point: MarkedPoint, marked: set[int], slot: range) -> bool:
         intervals = max(len(point.taken_wh), len(point.given_wh))
@@ -99,17 +112,11 @@ def sum_points(
         first = floor_divide(from_s * intervals, length_s)
         return not marked.isdisjoint(range(first, ceil_divide(until_s * intervals, length_s)))
 
-    readings = []
-    for slot in starmap(range, pairwise([*starts, day.stop])):
-        is_estimate = any(
-            marked and is_marked(point, marked, slot)
-            for point, marked in zip(points, marks, strict=True)
-        )
-        readings.append(
-            SlotReading(
-                Quality.ESTIMATED if is_estimate else Quality.MEASURED,
-                sum(sum_register(point.taken_wh, slot) for point in points),
-                sum(sum_register(point.given_wh, slot) for point in points),
-            )
-        )
-    return readings
+    qualities = [Quality.MEASURED] * len(slots)
+    for point, marked in zip(points, marks, strict=True):
+        for index, slot in enumerate(slots if marked else ()):
+            if is_marked(point, marked, slot):
+                qualities[index] = Quality.ESTIMATED
+    imports_wh = sum_registers([point.taken_wh for point in points])
+    exports_wh = sum_registers([point.given_wh for point in points])
+    return list(map(SlotReading, qualities, imports_wh, exports_wh))

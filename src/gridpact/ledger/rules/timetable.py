@@ -183,7 +183,16 @@ def list_plans(state: StateReader, market: Market) -> list[DayPlan]:
 
 def find_plan(state: StateReader, market: Market, start_s: int) -> DayPlan | None:
     """Return the unfinished day that has a slot with this start, or None."""
-    return next((plan for plan in list_plans(state, market) if start_s in plan.starts), None)
+    schedule = state.get(schedule_key(market.market), Schedule)
+    history = state.get(terms_key(market.market), TermsHistory)
+    if schedule is None or history is None:
+        return None
+    # Orders and gates concern the latest days, while weeks of earlier ones may wait for readings.
+    day = next((day for day in reversed(schedule.days) if day.start_s <= start_s), None)
+    if day is None or not (timetable := history.at(day.start_s).timetable):
+        return None
+    plan = DayPlan(market, day, timetable)
+    return plan if start_s in plan.starts else None
 
 
 def find_next_tariff(state: StateReader, market: str) -> tuple[int, int] | None:
@@ -240,7 +249,10 @@ def list_day_phases(
     state: StateReader, plan: DayPlan, now_s: int, has_readings: Callable[[int], bool]
 ) -> Iterator[DuePhase]:
     """Yield the phases that can come next on one day; see `list_next_phases`."""
-    for phase in OPEN_PHASES:
+    reached = plan.day.reached
+    for phase, ready, done in zip(OPEN_PHASES, (plan.day.slots, *reached), reached, strict=False):
+        if done >= ready:
+            continue
         waiting = plan.list_waiting(phase)
         if not waiting or (phase == Phase.METERED and not has_readings(waiting[0])):
             continue
