@@ -100,7 +100,7 @@ class TimedBench(Bench):
     def find_next(self):
         def has_readings(start_s):
             slot = self.value(slot_key(MARKET, start_s), SlotState)
-            return all_have_reported(self.view, MARKET, start_s, slot)
+            return all_have_reported(self.view, MARKET, {start_s: slot})
 
         return find_next_phase(self.view, self.market, self.now_s, has_readings)
 

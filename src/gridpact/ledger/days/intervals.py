@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide, floor_divide
@@ -76,6 +76,14 @@ class DayReadings:
     @classmethod
     def read(cls, draft: Draft, market: str, prices: DayPrices) -> DayReadings:
         """Load a day's memberships and the metering operator's readings from the state."""
+        cache = {} if draft.day_cache is None else draft.day_cache
+        day = cache.get(prices.day)
+        if not isinstance(day, DayReadings):
+            day = cache[prices.day] = cls._load(draft, market, prices)
+        return replace(day, prices=prices)
+
+    @classmethod
+    def _load(cls, draft: Draft, market: str, prices: DayPrices) -> DayReadings:
         at_s = midnight_s(prices.day)
         percents = {
             owner_of(key): {
@@ -128,9 +136,10 @@ class DayReadings:
                 surplus_wh += _scale(self._sum(point.given_wh, slot), percents[point.point])
         else:
             need_wh, surplus_wh = _scale(import_wh, percent), _scale(export_wh, percent)
-        return metered._replace(
-            need_wh=self._cap(owner, slot, Side.BID, min(need_wh, import_wh)),
-            surplus_wh=self._cap(owner, slot, Side.OFFER, min(surplus_wh, export_wh)),
+        need_wh = self._cap(owner, slot, Side.BID, min(need_wh, import_wh))
+        surplus_wh = self._cap(owner, slot, Side.OFFER, min(surplus_wh, export_wh))
+        return BillableEnergy(
+            import_wh, export_wh, need_wh, surplus_wh, metered.estimated, metered.by_device
         )
 
     def correct(self, owner: str, slot: range, settled: BillableEnergy) -> BillableEnergy:

@@ -158,10 +158,11 @@ class RealSettlement:
             records = stored.slots if stored is not None else []
             record = _find(records, start_s)
             energies[owner] = NO_ENERGY if record is None else record.energy
-        before = self._divide(draft, market, start_s, slot, day.prices, used, energies)
         postings = SlotPostings(draft, slot.tariff)
-        for owner, lines in after.lines.items():
-            postings.replace(owner, before.lines[owner], lines)
+        if used != latest or any(own.energy != energies[o] for o, own in after.records.items()):
+            before = self._divide(draft, market, start_s, slot, day.prices, used, energies)
+            for owner, lines in after.lines.items():
+                postings.replace(owner, before.lines[owner], lines)
         postings.close()
         _store(draft, market.market, start_s, day, after)
         self._store_pairs(draft, market, start_s, day.prices.day)

@@ -66,10 +66,7 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
         verdict = _validate_endorsement(call, body, end_of_slot_s(draft, market, starts[-1]))
         if verdict != Verdict.ACCEPTED:
             return verdict
-    if body.phase == Phase.METERED and not all(
-        slot is not None and all_have_reported(draft, market.market, start_s, slot)
-        for start_s, slot in slots.items()
-    ):
+    if body.phase == Phase.METERED and not all_have_reported(draft, market.market, slots):
         return Verdict.READINGS_MISSING
     if by_validators and not _endorse(call, body):
         # The endorsement is stored, but without a quorum this is not yet a barrier.
@@ -90,6 +87,8 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
         draft.delete(endorsement_key(body.number))
     draft.put(CLOCK, _clock_after(clock, body, starts, rules.places[body.market]))
     move_jobs(draft, rules)
+    # Deferred transactions may change a day's files, memberships and limits; slots never do.
+    draft.day_cache = {}
     if body.phase == Phase.FINAL:
         for hook in rules.before_final:
             hook(draft, rules, market, starts)
@@ -105,6 +104,7 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
         if moved is None:
             return Verdict.TARIFF_MISSING
         draft.put(slot_key(market.market, start_s), moved)
+    draft.day_cache = None
     if body.phase == Phase.FINAL:
         score_rounds(draft, rules, market, starts)  # before voting weights, which may follow scores
         end_round(draft, rules, market, starts)

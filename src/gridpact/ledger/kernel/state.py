@@ -7,7 +7,7 @@ Apart from accounts and secrets, the kernel does not interpret values.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from hashlib import sha256
 from typing import ClassVar
 
@@ -162,8 +162,10 @@ class Draft:
 
     __slots__ = (
         "_deleted_secrets",
+        "_hmacs",
         "_listed",
         "archived",
+        "day_cache",
         "documents",
         "events",
         "legs",
@@ -179,12 +181,15 @@ class Draft:
         """Number of the current phase; a barrier increments it."""
         self.rules_version = 0
         """Version of the rules under which a barrier moves its slots; 0 outside a barrier."""
+        self.day_cache: dict[str, object] | None = None
+        """Inputs that all slots of a day share, by day; None unless a barrier is moving slots."""
         self.writes: dict[str, Entry | None] = {}
         self.legs: list[Leg] = []
         self.documents: list[Document] = []
         self.events: list[Event] = []
         self.archived: list[ArchivedEntry] = []
         self._listed: dict[str, dict[str, bool]] = {}
+        self._hmacs: dict[str, Callable[[bytes], bytes]] = {}
         self._deleted_secrets: dict[str, bytes] = {}
         """Secrets deleted by this draft, by owner. They are still needed to salt its postings."""
 
@@ -300,7 +305,11 @@ class Draft:
 
         Without the secret, a commitment cannot be opened by trying candidate values.
         """
-        return hmac_of(self.require(secret_key(owner), Secret).secret)(self._salt_label(purpose))
+        key = secret_key(owner)
+        hmac = self._hmacs.get(key)
+        if hmac is None or key in self.writes:
+            hmac = self._hmacs[key] = hmac_of(self.require(key, Secret).secret)
+        return hmac(self._salt_label(purpose))
 
     def _salt_label(self, purpose: str) -> bytes:
         return purpose.encode() + self.phase.to_bytes(8, "big")
@@ -360,9 +369,10 @@ class Draft:
             The new frontier, to be stored in the value under `series`.
         """
         tree = Frontier(count, tuple(frontier))
-        for index, value in enumerate(values, start=count):
-            tree = tree.append(leaf_hash(self.append(owner, series, index, value)))
-        return list(tree.hashes)
+        records = (
+            self.append(owner, series, index, value) for index, value in enumerate(values, count)
+        )
+        return list(tree.extend(map(leaf_hash, records)).hashes)
 
     def archive(self, keys: Iterable[str]) -> bytes:
         """Delete entries and return the Merkle root of their commitments, in the given order."""

@@ -129,14 +129,21 @@ class Frontier(msgspec.Struct, frozen=True, gc=False):
 
     def append(self, leaf_hash: bytes) -> Frontier:
         """Return the tree with one more leaf."""
-        kept = len(self.hashes)
-        node, full = leaf_hash, self.count
-        # As in a binary increment, each trailing 1 bit of `count` merges two equal-sized subtrees.
-        while full & 1:
-            kept -= 1
-            node = sha256(_INNER + self.hashes[kept] + node).digest()
-            full >>= 1
-        return Frontier(self.count + 1, (*self.hashes[:kept], node))
+        return self.extend((leaf_hash,))
+
+    def extend(self, leaf_hashes: Iterable[bytes]) -> Frontier:
+        """Return the tree with more leaves."""
+        count = self.count
+        hashes = list(self.hashes)
+        for leaf in leaf_hashes:
+            node, full = leaf, count
+            # As in a binary increment, each trailing 1 bit merges two equal-sized subtrees.
+            while full & 1:
+                node = sha256(_INNER + hashes.pop() + node).digest()
+                full >>= 1
+            hashes.append(node)
+            count += 1
+        return Frontier(count, tuple(hashes))
 
     def root(self) -> bytes:
         """Compute the root over all leaves so far, equal to `merkle_root` of them."""

@@ -6,6 +6,10 @@ From rules 6, `readings/` holds only the billed reading of each meter and `unbil
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from operator import attrgetter
+from typing import NamedTuple
+
 from gridpact.core.model import (
     Meter,
     Phase,
@@ -19,7 +23,7 @@ from gridpact.core.model import (
 from gridpact.ledger.rules.interfaces import Call, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters, find_meter
-from gridpact.ledger.rules.terms import ReadingSource, get_terms, is_real_market
+from gridpact.ledger.rules.terms import ReadingSource, TermsHistory, is_real_market, terms_key
 from gridpact.ledger.rules.transactions import (
     BatchPayload,
     ReadingPayload,
@@ -33,6 +37,7 @@ from gridpact.ledger.settlement.readings import rank_readings
 
 RANKED_SOURCES_SINCE = 6
 """First version of the rules that ranks readings by quality and source before their version."""
+_SOURCE = attrgetter("meter", "sender")
 _NO_READINGS = SlotReadings([], [])
 
 
@@ -43,21 +48,8 @@ def report_reading(call: Call, body: ReportReading, payload: ReadingPayload) -> 
 
     Rejections: UNKNOWN_SLOT, NOT_DELIVERED, METER_FOREIGN, VERSION_STALE, READING_CLOSED.
     """
-    verdict = _validate(call, body, payload.version, payload.quality)
-    if verdict == Verdict.ACCEPTED:
-        _store_reading(
-            call,
-            body,
-            Reading(
-                body.meter,
-                call.sender,
-                payload.version,
-                payload.quality,
-                payload.import_wh,
-                payload.export_wh,
-            ),
-        )
-    return verdict
+    measured = SlotReading(payload.quality, payload.import_wh, payload.export_wh)
+    return _Report(call, body, payload.version).store({body.slot_start_s: measured})
 
 
 def report_batch(call: Call, body: ReportBatch, payload: BatchPayload) -> Verdict:
@@ -72,42 +64,8 @@ def report_batch(call: Call, body: ReportBatch, payload: BatchPayload) -> Verdic
     starts = slots_of_range(call.rules, market, body.first_start_s, len(payload.readings))
     if starts is None:
         return Verdict.RANGE_WRONG
-    slots = [ReportReading(body.market, start_s, body.owner, body.meter) for start_s in starts]
-    verdicts = [
-        _validate(call, slot, payload.version, reading.quality)
-        for slot, reading in zip(slots, payload.readings, strict=True)
-    ]
-    rejections = [verdict for verdict in verdicts if verdict != Verdict.ACCEPTED]
-    if rejections:
-        return min(rejections)
-    for slot, measured in zip(slots, payload.readings, strict=True):
-        _store_reading(call, slot, _reading_of(call, body, payload.version, measured))
-    return Verdict.ACCEPTED
-
-
-def _reading_of(call: Call, body: ReportBatch, version: int, measured: SlotReading) -> Reading:
-    return Reading(
-        body.meter, call.sender, version, measured.quality, measured.import_wh, measured.export_wh
-    )
-
-
-def _validate(call: Call, body: ReportReading, version: int, quality: Quality) -> Verdict:
-    slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
-    if slot is None:
-        return Verdict.UNKNOWN_SLOT
-    if slot.phase < Phase.DELIVERED:
-        return Verdict.NOT_DELIVERED
-    active = active_meters(call.draft, body.owner, slot)
-    meter = next((meter for meter in active if meter.meter == body.meter), None)
-    if meter is None or not (_is_own(call, meter) or _may_stand_in(call, body.market, quality)):
-        return Verdict.METER_FOREIGN
-    for reading in _all_readings(call, body):
-        same_source = reading.meter == body.meter and reading.sender == call.sender
-        if same_source and reading.version >= version:
-            return Verdict.VERSION_STALE
-    allotted = call.draft.entry(slot_carbon_key(body.market, body.slot_start_s)) is not None
-    closed = allotted or slot.phase >= Phase.FINAL
-    return Verdict.READING_CLOSED if closed else Verdict.ACCEPTED
+    by_start = dict(zip(starts, payload.readings, strict=True))
+    return _Report(call, body, payload.version).store(by_start)
 
 
 def may_report(call: Call, market: str, owner: str, name: str) -> bool:
@@ -151,49 +109,106 @@ def _ranks_sources(call: Call) -> bool:
     return rules_version(call.rules, call.draft) >= RANKED_SOURCES_SINCE
 
 
-def _stored_readings(call: Call, namespace: str, body: ReportReading) -> SlotReadings:
-    key = position_key(namespace, body.owner, body.market, body.slot_start_s)
-    return call.draft.get(key, SlotReadings) or _NO_READINGS
+class _Position(NamedTuple):
+    """A member's slot before a new reading."""
+
+    start_s: int
+    slot: SlotState
+    meters: list[Meter]
+    billed: SlotReadings
+    unbilled: list[Reading]
 
 
-def _all_readings(call: Call, body: ReportReading) -> list[Reading]:
-    """Return the latest reading of each sender for all of the owner's meters."""
-    billed = _stored_readings(call, "readings", body).readings
-    return billed + _stored_readings(call, UNBILLED, body).readings
+class _Report:
+    """One version of a meter's readings from one sender, for one or more slots."""
 
+    def __init__(self, call: Call, body: ReportReading | ReportBatch, version: int) -> None:
+        self._call = call
+        self._body = body
+        self._version = version
+        self._ranks_sources = _ranks_sources(call)
+        self._terms = call.draft.get(terms_key(body.market), TermsHistory)
+        self._meters: dict[tuple[int, str, Quality], list[Meter]] = {}
 
-def _store_reading(call: Call, body: ReportReading, reading: Reading) -> None:
-    """Store a reading, replacing the sender's earlier version."""
-    draft, position = call.draft, (body.owner, body.market, body.slot_start_s)
-    stored = _stored_readings(call, "readings", body)
-    slot = draft.require(slot_key(body.market, body.slot_start_s), SlotState)
-    settled = stored.settled
-    # The first late reading preserves the readings that were billed, so that `final` can compute
-    # the correction against them.
-    if slot.phase == Phase.SETTLED and not settled:
-        settled = choose_readings(stored.readings)
-    source = (reading.meter, reading.sender)
-    others = [other for other in _all_readings(call, body) if (other.meter, other.sender) != source]
-    readings = sorted([*others, reading], key=lambda r: (r.meter, r.sender))
-    if _ranks_sources(call):
-        billed = _select_billed(call, body, slot, readings)
-        unbilled = [other for other in readings if other not in billed]
-        key = position_key(UNBILLED, *position)
-        draft.put_or_delete(key, SlotReadings(unbilled, []) if unbilled else None)
-        readings = billed
-    if readings:
-        draft.put(position_key("readings", *position), SlotReadings(readings, settled))
+    def store(self, by_start: Mapping[int, SlotReading]) -> Verdict:
+        """Store all readings, or store none and return the lowest code of a rejection."""
+        results = [self._validate(start_s, own.quality) for start_s, own in by_start.items()]
+        positions = [result for result in results if isinstance(result, _Position)]
+        if len(positions) < len(results):
+            return min(result for result in results if isinstance(result, Verdict))
+        source = (self._body.meter, self._call.sender, self._version)
+        for position, own in zip(positions, by_start.values(), strict=True):
+            self._store(position, Reading(*source, own.quality, own.import_wh, own.export_wh))
+        return Verdict.ACCEPTED
 
+    def _validate(self, start_s: int, quality: Quality) -> _Position | Verdict:
+        draft, body = self._call.draft, self._body
+        slot = draft.get(slot_key(body.market, start_s), SlotState)
+        if slot is None:
+            return Verdict.UNKNOWN_SLOT
+        if slot.phase < Phase.DELIVERED:
+            return Verdict.NOT_DELIVERED
+        meters = self._list_meters(slot, quality)
+        if not meters:
+            return Verdict.METER_FOREIGN
+        address = (body.owner, body.market, start_s)
+        billed = draft.get(position_key("readings", *address), SlotReadings) or _NO_READINGS
+        unbilled = draft.get(position_key(UNBILLED, *address), SlotReadings) or _NO_READINGS
+        for reading in billed.readings + unbilled.readings:
+            same_source = reading.meter == body.meter and reading.sender == self._call.sender
+            if same_source and reading.version >= self._version:
+                return Verdict.VERSION_STALE
+        allotted = draft.entry(slot_carbon_key(body.market, start_s)) is not None
+        if allotted or slot.phase >= Phase.FINAL:
+            return Verdict.READING_CLOSED
+        return _Position(start_s, slot, meters, billed, unbilled.readings)
 
-def _select_billed(
-    call: Call, body: ReportReading, slot: SlotState, readings: list[Reading]
-) -> list[Reading]:
-    """Return the billed reading of each meter that has one, sorted by meter."""
-    terms = get_terms(call.draft, body.market, body.slot_start_s)
-    bills_devices = terms is None or terms.readings == ReadingSource.DEVICES
-    billed = []
-    for meter in active_meters(call.draft, body.owner, slot):
-        of_meter = [reading for reading in readings if reading.meter == meter.meter]
-        ranked = rank_readings(of_meter, meter.reporter if terms is None else None)
-        billed += [r for r in ranked if bills_devices or r.sender != r.meter][:1]
-    return billed
+    def _list_meters(self, slot: SlotState, quality: Quality) -> list[Meter]:
+        """Return the owner's active meters, or none if the sender may not send this reading."""
+        # The slots of a day usually open together, and then have the same meters.
+        key = (slot.opened_phase, slot.tariff.billing_day, quality)
+        if key not in self._meters:
+            call, body = self._call, self._body
+            active = active_meters(call.draft, body.owner, slot)
+            meter = next((meter for meter in active if meter.meter == body.meter), None)
+            is_allowed = meter is not None and (
+                _is_own(call, meter) or _may_stand_in(call, body.market, quality)
+            )
+            self._meters[key] = active if is_allowed else []
+        return self._meters[key]
+
+    def _store(self, position: _Position, reading: Reading) -> None:
+        """Store a reading, replacing the sender's earlier version."""
+        draft = self._call.draft
+        address = (self._body.owner, self._body.market, position.start_s)
+        settled = position.billed.settled
+        # The first late reading preserves the readings that were billed, so that `final` can
+        # compute the correction against them.
+        if position.slot.phase == Phase.SETTLED and not settled:
+            settled = choose_readings(position.billed.readings)
+        readings = [reading]
+        if earlier := position.billed.readings + position.unbilled:
+            others = [other for other in earlier if _SOURCE(other) != _SOURCE(reading)]
+            readings = sorted([*others, reading], key=_SOURCE)
+        if self._ranks_sources:
+            billed = self._select_billed(position, readings)
+            if unbilled := [other for other in readings if other not in billed]:
+                draft.put(position_key(UNBILLED, *address), SlotReadings(unbilled, []))
+            elif position.unbilled:
+                draft.delete(position_key(UNBILLED, *address))
+            readings = billed
+        if readings:
+            draft.put(position_key("readings", *address), SlotReadings(readings, settled))
+
+    def _select_billed(self, position: _Position, readings: list[Reading]) -> list[Reading]:
+        """Return the billed reading of each meter that has one, sorted by meter."""
+        terms = None if self._terms is None else self._terms.at(position.start_s)
+        if terms is not None and terms.readings != ReadingSource.DEVICES:
+            readings = [reading for reading in readings if reading.sender != reading.meter]
+        billed = []
+        for meter in position.meters:
+            ranked = [reading for reading in readings if reading.meter == meter.meter]
+            if len(ranked) > 1:
+                ranked = rank_readings(ranked, meter.reporter if terms is None else None)
+            billed += ranked[:1]
+        return billed

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import chain
 
 import msgspec
@@ -37,12 +37,19 @@ def metered_owners(draft: Draft, slot: SlotState) -> dict[str, set[str]]:
     return owners
 
 
-def all_have_reported(draft: Draft, market: str, start_s: int, slot: SlotState) -> bool:
-    """Tell whether every meter that was active when the slot opened has a reading."""
-    for owner, meters in metered_owners(draft, slot).items():
-        stored = draft.get(position_key("readings", owner, market, start_s), SlotReadings)
-        if stored is None or {reading.meter for reading in stored.readings} != meters:
+def all_have_reported(draft: Draft, market: str, slots: Mapping[int, SlotState | None]) -> bool:
+    """Tell whether each slot has a reading of every meter that was active when it opened."""
+    owners: dict[tuple[int, str], dict[str, set[str]]] = {}
+    for start_s, slot in slots.items():
+        if slot is None:
             return False
+        opening = (slot.opened_phase, slot.tariff.billing_day)
+        if opening not in owners:
+            owners[opening] = metered_owners(draft, slot)
+        for owner, meters in owners[opening].items():
+            stored = draft.get(position_key("readings", owner, market, start_s), SlotReadings)
+            if stored is None or {reading.meter for reading in stored.readings} != meters:
+                return False
     return True
 
 

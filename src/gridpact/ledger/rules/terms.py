@@ -111,7 +111,10 @@ class TermsHistory(Wire, frozen=True):
 
     def at(self, time_s: int) -> MarketTerms:
         """Return the terms in force at a time; before the market starts, its first terms."""
-        return next((t for t in reversed(self.terms) if t.start_s <= time_s), self.terms[0])
+        for terms in reversed(self.terms):
+            if terms.start_s <= time_s:
+                return terms
+        return self.terms[0]
 
     def on(self, day: str) -> MarketTerms:
         """Return the terms in force on a day; before the market starts, its first terms."""
