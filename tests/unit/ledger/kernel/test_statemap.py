@@ -357,8 +357,8 @@ def test_leaf_bytes_cannot_be_split_at_another_offset() -> None:
 
 def posing_node() -> tuple[bytes, MapProof]:
     """A root, and its two halves written as if they were the key hash and content of a leaf."""
-    tree = EMPTY.with_changes({b"1": A, b"2": B, b"3": C, b"4": D})
-    left, right = (sha256(statemap._LEAF + data).digest() for data in tree._top.split())
+    tree = EMPTY.with_changes({b"1": A} | many(20))
+    left, right = tree._top.left.hash, tree._top.right.hash
     return tree.root, MapProof((), MapLeaf(left, right))
 
 
