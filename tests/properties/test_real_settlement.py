@@ -16,12 +16,12 @@ from tests.support.real_market import (
 from tests.support.searches import seeds
 
 from gridpact.core.model import LineKind, Phase, Side, Verdict
+from gridpact.core.registry import BUILT_IN_ORDER_BOOKS
 from gridpact.ledger.days.corrections import divide_day
 from gridpact.ledger.days.intervals import DayReadings, slot_wh
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.orderbook.rules import book_market
 
-MECHANISMS = ("auction", "uniform", "pay-as-bid", "continuous", "listing", "muda")
 MEMBERS, SLOTS = ("ada", "ben", "cleo", "dan", "sun"), 3
 
 
@@ -32,7 +32,8 @@ def draw_energy(rng):
 def play_day(seed, own_supplier):
     """Trade and settle a day with late readings; return the bench and the final readings."""
     rng = Random(seed)
-    market = book_market(MARKET, LENGTH_S, mechanism=MECHANISMS[seed % len(MECHANISMS)])
+    mechanism = BUILT_IN_ORDER_BOOKS[seed % len(BUILT_IN_ORDER_BOOKS)]
+    market = book_market(MARKET, LENGTH_S, mechanism=mechanism)
     bench = RealBench(*MEMBERS, market=market, slots=SLOTS, own_supplier=own_supplier)
     metered = {name: draw_energy(rng) for name in MEMBERS}
     bench.accept(

@@ -24,10 +24,10 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference
 from gridpact.core.model.routes import RoutingMethod
+from gridpact.core.registry import BUILT_IN_ORDER_BOOKS
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 from gridpact.simulation.study import ARRAYS, run_study, summarize_run
-from gridpact.simulation.study.coverage import COVERED_MARKETS
 
 VILLAGE = builtin_scenario()
 BATTERY_HOME = next(member.home for member in VILLAGE.members if member.home)
@@ -95,7 +95,7 @@ def draw_scenario(seed, slot_lengths_s):
         first_day=DAYS[seed % 3],
         days=rng.choice((1, 2)),
         slot_length_s=rng.choice(slot_lengths_s),
-        mechanism=COVERED_MARKETS[seed // 2 % len(COVERED_MARKETS)],
+        mechanism=BUILT_IN_ORDER_BOOKS[seed // 2 % len(BUILT_IN_ORDER_BOOKS)],
         gates=1,
         tie=rng.choice(list(TieRule)),
         settlement=(Settlement.METERED, Settlement.FIRM)[seed % 2],

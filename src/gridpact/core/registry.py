@@ -238,6 +238,8 @@ _BUILT_IN = {
         lacks=_NO_ORDERS | Feature.FIXED_TRADES | Feature.CONTRACTS,
     ),
 }
+BUILT_IN_ORDER_BOOKS = tuple(name for name, market in _BUILT_IN.items() if market.match)
+"""Names of the markets that match an order book, without those of plugins."""
 
 
 def _list_plugin(name: str, place: str = "") -> Listing:

@@ -15,12 +15,10 @@ from gridpact.core.model.scenario import (
     Scenario,
     Tariff,
 )
-from gridpact.core.registry import MARKETS
+from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, MARKETS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-COVERED_MARKETS = ("auction", "uniform", "pay-as-bid", "listing", "muda", "continuous")
 
 MONEY_MAX_NANO = 2**59
 """Bound on the deposits and credit limits, and on the value of all ordered and metered energy. Each
@@ -56,7 +54,7 @@ def list_uncovered(scenario: Scenario) -> list[str]:
 
     Values that are too large show only during a run, which then raises `NotCoveredError`.
     """
-    if scenario.mechanism not in COVERED_MARKETS:
+    if scenario.mechanism not in BUILT_IN_ORDER_BOOKS:
         return [f"{scenario.mechanism} is not a built-in order book"]
     members, gates = scenario.members, scenario.gates or MARKETS[scenario.mechanism].gates
     funds_micro = sum(m.account.deposit_micro + m.account.limit_micro for m in members)
