@@ -358,7 +358,7 @@ def test_points_and_todays_requests_count_towards_the_daily_limit(community, mon
     assert "eda_daily_limit" not in list_codes(community, REGISTER)
     community.apply(REGISTER)
     assert "eda_daily_limit" in list_codes(community, REGISTER)
-    now += timedelta(1)
+    move_clock(now + timedelta(1))
     assert "eda_daily_limit" not in list_codes(community, REGISTER)
 
 
