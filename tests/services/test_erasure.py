@@ -65,7 +65,7 @@ def collect_needles(folder, member):
         own = [item for item in transactions_about(store, entries, member) if item.row.sealed]
         readings = [item.row.sealed[-32:] for item in own if item.envelope.kind in READINGS]
         assert readings
-        assert any(item.envelope.kind == Kind.ORDER for item in own)
+        assert any(item.envelope.kind == Kind.ORDER_BATCH for item in own)
         salts = [item.row.sealed[:SALT_BYTES] for item in own]
         secret = entries[f"secret/{member}"].encoded[-32:]
         bills = [entry.salt for key, entry in entries.items() if key.startswith(f"bill/{member}/")]

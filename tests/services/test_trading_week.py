@@ -13,7 +13,7 @@ from datetime import date, timedelta
 
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN
-from tests.support.contract_days import list_accepted
+from tests.support.contract_days import list_accepted, list_orders
 from tests.support.forked_starts import IS_FORKED
 from tests.support.node_runs import HOUR_S, count_verdicts, read_phase, read_value
 from tests.support.running_community import Processes, count_energy, set_up_meter
@@ -78,7 +78,7 @@ def list_acknowledged(home):
 
 
 def list_order_slots(folder, member):
-    return {body.slot_start_s for body, _ in list_accepted(folder, Kind.ORDER, member)}
+    return {start_s for start_s, _ in list_orders(folder, member)}
 
 
 def list_estimated(folder, slots):

@@ -68,6 +68,17 @@ def list_accepted(folder, kind, sender):
     ]
 
 
+def list_orders(folder, sender):
+    """Return the slot start and the terms of a sender's accepted orders, batches first."""
+    batched = [
+        pair
+        for body, batch in list_accepted(folder, Kind.ORDER_BATCH, sender)
+        for pair in zip(body.slot_starts_s, batch.orders, strict=True)
+    ]
+    single = list_accepted(folder, Kind.ORDER, sender)
+    return batched + [(body.slot_start_s, order) for body, order in single]
+
+
 def compute_energy_lines(trades):
     """Return Ada's lines for traded and shared energy, if she is the only one who trades with Sun.
 

@@ -91,10 +91,12 @@ from gridpact.ledger.rules.transactions import (
     MemberCarbonPayload,
     MoneyPayload,
     MovePhase,
+    OrderBatchPayload,
     OrderPayload,
     ParticipantPayload,
     PlaceBid,
     PlaceOrder,
+    PlaceOrderBatch,
     ProposeClearing,
     ReadingPayload,
     RegisterMeter,
@@ -391,6 +393,10 @@ class Bench:
         payload = OrderPayload(side, price, energy_wh, limit, submitted_ms)
         body = PlaceOrder(MARKET, slot_s)
         return self.write(sender, Kind.ORDER, body, payload, expiry_s=expiry_s)
+
+    def order_batch(self, sender: str, starts_s: list[int], orders: list[OrderPayload]) -> Signed:
+        body = PlaceOrderBatch(MARKET, starts_s)
+        return self.write(sender, Kind.ORDER_BATCH, body, OrderBatchPayload(orders))
 
     def cancel(self, sender: str, order_nonce: int, *, slot_s: int = SLOT) -> Signed:
         return self.write(sender, Kind.CANCEL, CancelOrder(MARKET, slot_s, order_nonce))

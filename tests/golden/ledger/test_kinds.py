@@ -205,10 +205,12 @@ from gridpact.ledger.rules.transactions import (
     MemberCarbonPayload,
     MoneyPayload,
     MovePhase,
+    OrderBatchPayload,
     OrderPayload,
     ParticipantPayload,
     PlaceBid,
     PlaceOrder,
+    PlaceOrderBatch,
     ProposeClearing,
     PublishRates,
     RaiseRules,
@@ -374,6 +376,10 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.ORDER: (
         PlaceOrder("lv1", SLOT),
         OrderPayload(Side.BID, 200_000, 1_500, 250_000, TIME_MS),
+    ),
+    Kind.ORDER_BATCH: (
+        PlaceOrderBatch("lv1", [SLOT, SLOT + 1_800]),
+        OrderBatchPayload([OrderPayload(side, 200_000, 1_500, 200_000, TIME_MS) for side in Side]),
     ),
     Kind.CANCEL: (CancelOrder("lv1", SLOT, 12), None),
     Kind.PHASE: (MovePhase("lv1", 7, Phase.CLEARED, SLOT, 4, SLOT + 900), None),

@@ -98,9 +98,11 @@ from gridpact.ledger.rules.transactions import (
     Kind,
     MoneyPayload,
     MovePhase,
+    OrderBatchPayload,
     OrderPayload,
     ParticipantPayload,
     PlaceOrder,
+    PlaceOrderBatch,
     RaiseRules,
     RegisterMeter,
     RegisterParticipant,
@@ -477,6 +479,29 @@ def orders() -> list[Row]:
     ]
 
 
+def order_batches() -> list[Row]:
+    def make(faults: str, sender: str, *starts_s: int, market: str = MARKET) -> Row:
+        payload = OrderBatchPayload(
+            [OrderPayload(Side.BID, 200_000, 1, 200_000, 0)] * len(starts_s)
+        )
+        return row(Kind.ORDER_BATCH)(
+            faults, sender, PlaceOrderBatch(market, list(starts_s)), payload
+        )
+
+    return [
+        make("no role, no market", AUDITOR, 1, market="lv9"),
+        make("no market, no account", GUEST, 1, market="lv9"),
+        make("no second slot", "dan", OPEN_S, OPEN_S + 1),
+        make("no account, gate closed", GUEST, CLOSED_S),
+        make("a slot twice, gate closed", "dan", CLOSED_S, CLOSED_S),
+        make("one gate closed", "dan", *sorted((OPEN_S, CLOSED_S))),
+        make("three open orders", "ann", OPEN_S),
+        make("no funds, no meter", "eve", OPEN_S),
+        make("sealed market", "dan", SEALED_S, market=SEALED),
+        make("", "dan", OPEN_S),
+    ]
+
+
 def cancels() -> list[Row]:
     make = row(Kind.CANCEL)
     return [
@@ -784,6 +809,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("advance_cycle", allowance_cases.list_advance_rows(row(Kind.ADVANCE_CYCLE), AUDITOR)),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in parent_cases.ROWS.items()),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in oversight_cases.ROWS.items()),
+    ("order_batch", order_batches()),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)

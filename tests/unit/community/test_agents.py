@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 from tests.support import community_folder
+from tests.support.contract_days import list_accepted
 from tests.support.node_runs import advance, at, count_verdicts, read_value
 from tests.support.trading_community import TABLE, admit, day, day_file, found, run
 from tests.unit.apps.cli.small_run import call
@@ -25,6 +26,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Submitter, TransactionRequest
 from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.agents.member import MemberAgent
 from gridpact.operations.view import read_ledger
 
 ADA, SUN, BEN = "m1", "m2", "m3"
@@ -77,6 +79,34 @@ def test_a_restart_doubles_no_order(folder):
         assert trade(folder, at(1, hour)) == []
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
     assert len(list_orders(folder, ADA, at(1, 20))) == 1
+
+
+@pytest.mark.parametrize(("rules", "batches", "single"), [(8, 0, 24), (9, 1, 0)])
+def test_a_day_is_one_transaction_from_rules_9(tmp_path, monkeypatch, rules, batches, single):
+    for module in ("actions.founding", "office"):
+        monkeypatch.setattr(f"gridpact.community.{module}.RULES_VERSION", rules)
+    folder = found(tmp_path).folder
+    assert trade(folder, at(1, -11)) == []
+    assert len(list_accepted(folder, Kind.ORDER_BATCH, ADA)) == batches
+    assert len(list_accepted(folder, Kind.ORDER, ADA)) == single
+    assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
+
+
+def test_a_gate_that_has_just_closed_costs_no_other_slot(folder, monkeypatch):
+    advance(folder, at(1, 9))
+    plan = MemberAgent.__call__
+
+    def plan_late(self, context):
+        return plan(self, context._replace(now_s=context.now_s - 3600))
+
+    # Nobody has closed the gate of 10:00 yet, and the agents think that it is still open.
+    monkeypatch.setattr(MemberAgent, "__call__", plan_late)
+    agents = office_agents(folder, unlock(folder / KEY))
+    advance(folder, at(1, 10), agents, away_until_s=at(1, 10))
+    assert Verdict.GATE_CLOSED in count_verdicts(folder)
+    assert [len(list_orders(folder, ADA, at(1, hour))) for hour in range(10, 24)] == [0] + [1] * 13
+    assert advance(folder, at(1, 13), agents) == []
+    assert len(list_accepted(folder, Kind.ORDER_BATCH, ADA)) == 1  # that of the next day
 
 
 def test_forecast_follows_readings_that_arrive_days_late(folder, tmp_path):

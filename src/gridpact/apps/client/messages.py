@@ -53,7 +53,7 @@ class Order(msgspec.Struct, frozen=True):
     start_s: int
     """Start of the slot, in Unix seconds."""
     number: int
-    """The nonce of the order's transaction, by which it is cancelled."""
+    """The nonce of the order's transaction. Together with the slot, it identifies the order."""
     side: SideName
     """`bid` for an order to buy, or `offer` for an order to sell."""
     energy_wh: int

@@ -26,6 +26,7 @@ from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.member import MemberAgent
+from gridpact.operations.agents.order_batches import split_orders
 from gridpact.operations.duty import Context, OverdueWork, Request, Wake
 from gridpact.operations.view import LedgerView
 
@@ -133,10 +134,11 @@ class Trader:
         ]
         verdicts = await server.submit(signed)
         self._is_confirmed = _RACES.isdisjoint(verdicts)
+        counts: Counter[str] = Counter()
         for request, verdict in zip(batch, verdicts, strict=True):
+            counts[verdict.name.lower().replace("_", " ")] += len(split_orders(request)) or 1
             if request.on_verdict is not None and verdict not in _RACES:
                 request.on_verdict(verdict)
-        counts = Counter(verdict.name.lower().replace("_", " ") for verdict in verdicts)
         self._log(f"orders: {', '.join(f'{count} {name}' for name, count in counts.items())}")
         if not self._is_confirmed:
             await self._cancel_overtaken(server, batch, verdicts, last_nonce)
@@ -149,13 +151,13 @@ class Trader:
         That transaction may have changed the limits. The next round orders these slots again.
         """
         overtaken = [
-            CancelOrder(request.body.market, request.body.slot_start_s, nonce)
+            CancelOrder(order.body.market, order.body.slot_start_s, nonce)
             for nonce, (request, verdict) in enumerate(
                 zip(batch, verdicts, strict=True), last_nonce + 1
             )
-            if request.kind == Kind.ORDER
-            and isinstance(request.body, PlaceOrder)
-            and verdict == Verdict.ACCEPTED
+            if verdict == Verdict.ACCEPTED
+            for order in split_orders(request)
+            if isinstance(order.body, PlaceOrder)
         ]
         if overtaken:
             first_nonce = await self._signer.last_nonce(server) + 1

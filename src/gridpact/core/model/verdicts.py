@@ -64,7 +64,8 @@ class Verdict(IntEnum):
     """The phase transaction's number is not exactly one above the previous one's."""
     RANGE_WRONG = 28
     """The range of slots is empty, too long or ends beyond 64 bits of time. On chains with a
-    genesis file of version 3 it must also be aligned to the market's slot length."""
+    genesis file of version 3 it must also be aligned to the market's slot length. In an
+    `order_batch`, the slots must ascend, and each must have one order."""
     PHASE_STEP_WRONG = 29
     """A slot in the range is not in the phase just before the requested one."""
     TOO_EARLY = 30

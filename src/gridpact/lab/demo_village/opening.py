@@ -20,12 +20,13 @@ from gridpact.lab.demo_village.founding import OPENING_S, compute_begin_s, locat
 from gridpact.lab.demo_village.grid_operator import DailyDelivery, deliver_days
 from gridpact.lab.demo_village.meters import SimulatedMeters
 from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, TRADING_DAY, WITNESS, ZONE
-from gridpact.ledger.rules.transactions import PlaceOrder
+from gridpact.ledger.rules.transactions import PlaceOrder, PlaceOrderBatch
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.rpc import LocalApi, rpc_socket_path
 from gridpact.node.rpc.server import build_status
 from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.agents.order_batches import batch_orders, split_orders
 from gridpact.operations.clocks import SteppedClock
 from gridpact.operations.duty import Assignment, Request
 from gridpact.operations.loop import Loop
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.ledger.rules.genesis import Genesis
-    from gridpact.operations.duty import Context, Duty
+    from gridpact.operations.duty import Context, Duty, Step
     from gridpact.operations.planner import Roster
 
 FIRST_SLOT_S, LAST_SLOT_S = 7 * SECONDS_PER_HOUR, 15 * SECONDS_PER_HOUR
@@ -59,13 +60,16 @@ class _OpeningOrders:
     starts_s: range
     has_ordered: bool = False
 
-    def __call__(self, context: Context) -> Iterator[Request]:
+    def __call__(self, context: Context) -> Iterator[Step]:
         for step in () if self.has_ordered else self.agent(context):
             if not isinstance(step, Request):
                 continue
-            self.has_ordered |= isinstance(step.body, PlaceOrder)
-            if not isinstance(step.body, PlaceOrder) or step.body.slot_start_s in self.starts_s:
-                yield step
+            self.has_ordered |= isinstance(step.body, PlaceOrder | PlaceOrderBatch)
+            yield from batch_orders(
+                part
+                for part in split_orders(step) or [step]
+                if not isinstance(part.body, PlaceOrder) or part.body.slot_start_s in self.starts_s
+            )
 
 
 async def open_market(folder: Path, begin_hour: int) -> NodeService:

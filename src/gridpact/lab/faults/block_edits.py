@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from gridpact.core.codec import decode
 from gridpact.core.errors import StoreError
 from gridpact.ledger.kernel.envelope import SALT_BYTES, Envelope, open_payload, sealed_payload
-from gridpact.ledger.rules.transactions import Kind, OrderPayload
+from gridpact.ledger.rules.transactions import Kind, OrderBatchPayload, OrderPayload
 from gridpact.node.storage.errors import store_errors
 from gridpact.node.storage.store import DATABASE
 
@@ -50,16 +50,27 @@ def double_first_price(ledger: Path) -> BlockEdit:
     )
     with store_errors(ledger), closing(_connect(ledger)) as database:
         for height, row, envelope, sealed in database.execute(query):
-            if decode(Envelope, envelope).kind == Kind.ORDER:
+            forged: OrderPayload | OrderBatchPayload
+            kind = decode(Envelope, envelope).kind
+            if kind == Kind.ORDER:
                 order = open_payload(OrderPayload, sealed)
-                price = order.price_micro_per_kwh
-                edit = BlockEdit(ledger, height, row, sealed, price, 2 * price)
-                break
+                forged = _double_price(order)
+            elif kind == Kind.ORDER_BATCH:
+                order, *others = open_payload(OrderBatchPayload, sealed).orders
+                forged = OrderBatchPayload([_double_price(order), *others])
+            else:
+                continue
+            price = order.price_micro_per_kwh
+            edit = BlockEdit(ledger, height, row, sealed, price, 2 * price)
+            break
         else:
             raise StoreError(f"{ledger}: has no order that could be edited")
-    forged = replace(order, price_micro_per_kwh=edit.forged_micro_per_kwh)
     _store_payload(ledger, edit.row, sealed_payload(edit.original[:SALT_BYTES], forged))
     return edit
+
+
+def _double_price(order: OrderPayload) -> OrderPayload:
+    return replace(order, price_micro_per_kwh=2 * order.price_micro_per_kwh)
 
 
 def _store_payload(ledger: Path, row: int, sealed: bytes) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from gridpact.core.model import Phase, SlotState, Verdict
@@ -41,6 +42,25 @@ def admit(call: Call, market_id: str, start_s: int) -> Admission | Verdict:
     if not is_gate_open(call, market_id, start_s, slot):
         return Verdict.GATE_CLOSED
     return Admission(market, slot, account)
+
+
+def admit_each(
+    call: Call, market_id: str, starts_s: Sequence[int]
+) -> Iterator[Admission | Verdict]:
+    """Yield the result of `admit` for ascending slots, reading the timetable once for each day."""
+    first: Admission | Verdict | None = None
+    day = range(0)
+    for start_s in starts_s:
+        if isinstance(first, Admission) and start_s in day:
+            # A day's gates close in order, so this one is not due if an earlier one is not.
+            slot = call.draft.get(slot_key(market_id, start_s), SlotState)
+            if slot is not None and slot.phase == _OPEN:
+                yield Admission(first.market, slot, first.account)
+                continue
+        yield (first := admit(call, market_id, start_s))
+        if isinstance(first, Admission):
+            plan = find_plan(call.draft, first.market, start_s)
+            day = plan.starts if plan else range(0)
 
 
 def is_gate_open(call: Call, market: str, start_s: int, slot: SlotState) -> bool:

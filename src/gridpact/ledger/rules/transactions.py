@@ -191,6 +191,26 @@ class OrderPayload(Wire, frozen=True):
     submitted_ms: Natural
 
 
+ORDER_BATCH_SINCE = 9
+"""First version of the rules in which one transaction can place orders in many slots."""
+BATCH_ORDERS_MAX = 400
+"""Maximum number of orders in a batch. Their slots' starts fit an envelope of 4,096 bytes."""
+
+
+class PlaceOrderBatch(Wire, frozen=True):
+    """Places one order in each of several open slots; their terms are in the payload."""
+
+    market: Name
+    slot_starts_s: Annotated[list[Natural], Meta(min_length=1, max_length=BATCH_ORDERS_MAX)]
+    """Starts of the slots, in strictly ascending order."""
+
+
+class OrderBatchPayload(Wire, frozen=True):
+    """The private terms of a batch's orders, slot by slot."""
+
+    orders: Annotated[list[OrderPayload], Meta(min_length=1, max_length=BATCH_ORDERS_MAX)]
+
+
 class PlaceBid(Wire, frozen=True):
     """A microgrid's bid for the window that begins with an open slot."""
 

@@ -24,7 +24,7 @@ from gridpact.ledger.rules.interfaces import KindRule, Mechanism, Sale, Steps
 from gridpact.ledger.rules.keys import Leaf, of_slot, position_group
 from gridpact.ledger.rules.metered_settlement import MeteredMarket, shared_residual_wh
 from gridpact.ledger.rules.slots import advance
-from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.transactions import ORDER_BATCH_SINCE, Kind
 from gridpact.markets.order_book.ledger.clearing import clear_with
 from gridpact.markets.order_book.ledger.curtailment import apply_curtail, curtail
 from gridpact.markets.order_book.ledger.gates import EarlierGates, open_another_gate
@@ -35,7 +35,12 @@ from gridpact.markets.order_book.ledger.metered_volume import (
     escrow_nano,
     list_pairs,
 )
-from gridpact.markets.order_book.ledger.orders import cancel, list_order_nonces, place_order
+from gridpact.markets.order_book.ledger.orders import (
+    cancel,
+    list_order_nonces,
+    place_order,
+    place_order_batch,
+)
 from gridpact.markets.order_book.ledger.sealed_orders import end_revealing, reveal_order, seal_order
 from gridpact.markets.order_book.ledger.settlement import FirmMarket
 
@@ -43,6 +48,7 @@ CURTAILMENT = KindRule(Role.OPERATOR | Role.GRID_COMPANY, curtail, effect=apply_
 """Curtailment rule of every market whose members hold contracts."""
 _KINDS: dict[int, KindRule] = {
     Kind.ORDER: KindRule(Role.MEMBER, place_order),
+    Kind.ORDER_BATCH: KindRule(Role.MEMBER, place_order_batch, since=ORDER_BATCH_SINCE),
     Kind.SEALED_ORDER: KindRule(Role.MEMBER, seal_order),
     Kind.REVEAL: KindRule(Role.MEMBER, reveal_order),
     Kind.CURTAILMENT: CURTAILMENT,

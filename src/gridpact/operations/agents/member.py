@@ -12,13 +12,16 @@ from gridpact.core.registry import MARKETS
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import SECONDS_PER_HOUR, W_PER_KW
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.device_limits import get_rating, read_plant_w
+from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.meters import active_meters, service_days
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, schedule_key
+from gridpact.ledger.rules.transactions import ORDER_BATCH_SINCE, Kind
 from gridpact.node.client.submitter import Author
 from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.contract import AgentContext, MemberView, load_agent
@@ -31,6 +34,7 @@ from gridpact.operations.agents.instructions import (
     parse_instructions,
 )
 from gridpact.operations.agents.ledger_history import LedgerHistory
+from gridpact.operations.agents.order_batches import batch_orders
 from gridpact.operations.agents.preferences import plan_preferences
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProfile
 from gridpact.operations.allowances import plan_allowance_orders, watch_allowances
@@ -55,6 +59,8 @@ class _Task:
         self._unconfirmed = 0
         self._rejection: OverdueWork | None = None
         self._retry_s = 0
+        self._sends_singly = False
+        """True from the rejection of a batch of orders until a plan has been accepted in full."""
         self._notices: list[Step] = []
         """The last plan's wakes and overdue work, which the loop needs in every round."""
 
@@ -66,6 +72,9 @@ class _Task:
         is_due = polls or self._unconfirmed or is_woken
         if inputs != self._inputs or (is_due and context.now_s >= self._retry_s):
             steps = list(plan())
+            self._sends_singly &= self._unconfirmed > 0
+            if len(steps) > 1 and not self._sends_singly and _takes_batches(context):
+                steps = list(batch_orders(steps))
             self._inputs, self._retry_s = inputs, 0
             self._unconfirmed = sum(isinstance(step, Request) for step in steps)
             if not self._unconfirmed:
@@ -88,6 +97,11 @@ class _Task:
             self._unconfirmed -= 1
             if not self._unconfirmed:
                 self._rejection = None
+        elif request.kind == Kind.ORDER_BATCH:
+            # One order, such as one whose gate has just closed, must not cost the other slots. The
+            # next round sends each by itself, and reports those that are rejected again.
+            self._sends_singly = True
+            self._inputs = object()
         else:
             since_s = context.now_s if self._rejection is None else self._rejection.since_s
             what = f"{request.what}: rejected with {verdict.name}"
@@ -231,6 +245,10 @@ class MemberAgent:
             plant_w / W_PER_KW if plant_kw is None else plant_kw,
         )
         return forecast_slots(self._history, profile, wanted)
+
+
+def _takes_batches(context: Context) -> bool:
+    return rules_version(rules_of(context.view.genesis), context.view) >= ORDER_BATCH_SINCE
 
 
 def _list_postponed_slots(plans: Sequence[DayPlan], now_s: int) -> Iterator[tuple[int, int]]:

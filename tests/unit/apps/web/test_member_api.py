@@ -190,7 +190,7 @@ def test_the_meter_trades_once_by_the_instructions_that_its_command_gave(market,
 
     for _ in range(2):
         asyncio.run(start_and_trade())
-    assert log == ["orders: 1 accepted", "orders: 12 accepted"]
+    assert log == ["orders: 13 accepted"]
     orders = connect(market, "m3").fetch_account().orders
     expected = [(at(1, hour), 150_000) for hour in range(11, 24)]
     assert [(order.start_s, order.price_micro_per_kwh) for order in orders] == expected
@@ -221,10 +221,12 @@ def ben(market):
     reset()
 
 
-def test_the_meter_replaces_orders_that_a_new_limit_overtook(market, ben, tmp_path):
+def test_the_meter_replaces_orders_that_a_new_limit_overtook(market, ben, tmp_path, monkeypatch):
+    monkeypatch.setattr("gridpact.operations.agents.order_batches.BATCH_ORDERS_MAX", 4)
+
     async def trade():
         async with open_trader(market, tmp_path) as (trader, server, _):
-            await trader.trade(server)  # The first batch has a single order.
+            await trader.trade(server)  # The first round sends one transaction.
 
             async def change_first(signed):
                 del server.submit
@@ -236,8 +238,8 @@ def test_the_meter_replaces_orders_that_a_new_limit_overtook(market, ben, tmp_pa
                 await trader.trade(server)
 
     asyncio.run(trade())
-    _, *later = ben.fetch_account().orders
-    assert [order.price_micro_per_kwh for order in later] == [120_000] * 12
+    later = ben.fetch_account().orders[4:]
+    assert [order.price_micro_per_kwh for order in later] == [120_000] * 9
 
 
 def test_a_paused_meter_holds_no_more_readings_than_a_forecast_uses(market, ben, tmp_path):

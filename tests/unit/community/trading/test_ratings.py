@@ -1,7 +1,7 @@
 """The member table registers plants and batteries, and agents stay within their power."""
 
 import pytest
-from tests.support.contract_days import instruct, list_accepted
+from tests.support.contract_days import instruct, list_accepted, list_orders
 from tests.support.node_runs import count_verdicts
 from tests.support.trading_community import TABLE, admit, day, init, run
 from tests.unit.apps.cli.small_run import call
@@ -42,7 +42,7 @@ def test_the_table_limits_offers_only_where_it_knows_the_plant(tmp_path):
     assert (read_output_w(folder), plan_refresh(Office.open(folder)).tasks) == (400, [])
     instruct(folder, "m2", "plant_kw=90")
     run("community", "advance", folder, f"{day(0)}T13:00")
-    assert max(order.energy_wh for _, order in list_accepted(folder, Kind.ORDER, "m2")) == 400
+    assert max(order.energy_wh for _, order in list_orders(folder, "m2")) == 400
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
     with browse(folder, "m2") as client:
         assert "at most 0.4 kW" in client.get("/me/contracts").text

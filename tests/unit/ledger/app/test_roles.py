@@ -92,6 +92,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.WITHDRAW: {Role.MEMBER},
     Kind.PAYOUT: {Role.OPERATOR},
     Kind.TARIFF: {Role.PRICE_AUTHORITY},
+    Kind.ORDER_BATCH: {Role.MEMBER},
     Kind.ORDER: {Role.MEMBER},
     Kind.CANCEL: {Role.MEMBER},
     Kind.PHASE: {Role.OPERATOR, Role.VALIDATOR},
@@ -221,6 +222,7 @@ WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
         sender, Kind.PAYOUT, Deposit("ann", 0), MoneyPayload(1, "")
     ),
     Kind.TARIFF: lambda bench, sender: bench.tariff(first_s=SLOT + 9_000, sender=sender),
+    Kind.ORDER_BATCH: lambda bench, sender: bench.order_batch(sender, [SLOT], [ORDER]),
     Kind.ORDER: lambda bench, sender: bench.bid(sender, 200_000, 1),
     Kind.CANCEL: lambda bench, sender: bench.cancel(sender, 1),
     Kind.PHASE: lambda bench, sender: bench.phase(Phase.CLEARED, sender=sender),

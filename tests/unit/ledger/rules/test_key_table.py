@@ -26,7 +26,7 @@ from tests.support.timetables import TERMS, with_terms
 from tests.unit.ledger.app.test_roles import WRITERS
 
 from gridpact.community.actions.founding import _OFFICE_ROLES
-from gridpact.core.model import AccountMode, Phase, Role, Verdict
+from gridpact.core.model import AccountMode, Phase, Role, Side, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.transaction_types import KINDS
@@ -48,6 +48,7 @@ from gridpact.ledger.rules.transactions import (
     Deposit,
     Kind,
     MoneyPayload,
+    OrderPayload,
     SetDayTariff,
 )
 from gridpact.ledger.rules.witness import WitnessKey
@@ -151,6 +152,9 @@ VALID = {
     ),
     Kind.MEMBER_KEY: _write(Kind.MEMBER_KEY, SetMemberKey(MARKET, "eve", b"\xa5" * 32, 1, 0)),
     Kind.DAY_TARIFF: _write(Kind.DAY_TARIFF, SHORT_DAY),
+    Kind.ORDER_BATCH: lambda b, s: b.order_batch(
+        s, [OPEN_S], [OrderPayload(Side.BID, 200_000, 1, 200_000, 0)]
+    ),
     Kind.ORDER: lambda bench, sender: bench.bid(sender, 200_000, 1, slot_s=OPEN_S),
     Kind.PHASE: lambda b, s: b.phase(Phase.CLOSED, first_s=SLOT + LENGTH_S, sender=s),
     Kind.BARRIER: lambda b, s: b.write(s, Kind.BARRIER, Barrier(b.application.phase + 1)),
@@ -187,8 +191,10 @@ def send(rules, kind, sender, witness=""):
 
 def classify(kind, sender):
     """Return the table's word for what a key can do with a kind."""
-    if KINDS[kind].since == 8:
-        is_allowed = [send(8, kind, sender, name) not in DENIED for name in WITNESSES[sender]]
+    if KINDS[kind].since >= 8:
+        is_allowed = [
+            send(KINDS[kind].since, kind, sender, name) not in DENIED for name in WITNESSES[sender]
+        ]
         return {(0, 0): "no", (1, 0): "the witness", (0, 1): "not the witness", (1, 1): "yes"}[
             *is_allowed
         ]

@@ -25,7 +25,7 @@ _CATEGORIES = (
         Message("Orders"),
         (
             "ORDER CANCEL SEALED_ORDER REVEAL BID STEPPED_BID REQUEST SUPPLY_OFFER BLOCK_ORDER "
-            "STANDING_ORDERS MATCH_BOOKS"
+            "ORDER_BATCH STANDING_ORDERS MATCH_BOOKS"
         ),
     ),
     (

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Sequence
 from datetime import date, datetime
 from enum import IntEnum, auto
 from typing import NamedTuple
@@ -21,7 +22,7 @@ from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.rules.keys import metering_key, slot_key
 from gridpact.ledger.rules.terms import is_date
-from gridpact.ledger.rules.transactions import BatchPayload, Kind, MovePhase
+from gridpact.ledger.rules.transactions import BatchPayload, Kind, MovePhase, PlaceOrderBatch
 from gridpact.operations.view import StoreView
 
 
@@ -62,7 +63,7 @@ _SUBJECTS = {
         Subject.BACKING: "BACK_VALIDATOR",
         Subject.DAY_BILLS: "BILL_DAY",
         Subject.SHARING: "SETTLE_DAY SETTLE_TIMED_DAY SETTLE_GRID_DAY",
-        Subject.ORDERS: "ORDER SEALED_ORDER BID STEPPED_BID",
+        Subject.ORDERS: "ORDER ORDER_BATCH SEALED_ORDER BID STEPPED_BID",
         Subject.DAY_READINGS: "DAY_ENERGY MARKED_DAY_ENERGY",
         Subject.READINGS: "READING READING_BATCH",
         Subject.MEMBERS: "REGISTER_PARTICIPANT",
@@ -88,7 +89,7 @@ class Topic(NamedTuple):
     subject: Subject
     category: Message
     transactions: int
-    """Number of the transactions, or 0 if they concern too few members to be counted in public."""
+    """Number of the transactions or orders; 0 if they concern too few members to be public."""
     times: tuple[int, ...] | tuple[date, ...]
     """The slot starts or the days that they concern, sorted."""
     price_micro_per_kwh: int | None = None
@@ -97,8 +98,10 @@ class Topic(NamedTuple):
 
 class _Entry(NamedTuple):
     member: str
-    starts_s: range
+    starts_s: Sequence[int]
     day: str
+    size: int = 1
+    """Number of orders in a batch of orders, and otherwise 1."""
 
 
 def read_topic(view: StoreView, height: int, *, shows_everything: bool) -> Topic:
@@ -119,7 +122,8 @@ def read_topic(view: StoreView, height: int, *, shows_everything: bool) -> Topic
     price = None
     if subject is Subject.CLEARING and len(starts_s) == 1:
         price = _read_price(view, starts_s[0], shows_everything=shows_everything)
-    return Topic(subject, category, len(entries) if is_counted else 0, days or starts_s, price)
+    count = sum(entry.size for entry in entries) if is_counted else 0
+    return Topic(subject, category, count, days or starts_s, price)
 
 
 def _read_entry(
@@ -133,6 +137,8 @@ def _read_entry(
     if isinstance(body, MovePhase):
         starts_s = range(body.first_start_s, body.first_start_s + body.slots * length_s, length_s)
         return _PHASES.get(body.phase, Subject.ROUTINE), _Entry("", starts_s, "")
+    if isinstance(body, PlaceOrderBatch):
+        return subject, _Entry(envelope.sender, body.slot_starts_s, "", len(body.slot_starts_s))
     # The office or a meter may send in a member's name, and the body then says whose.
     member = getattr(body, "participant", "") or getattr(body, "owner", envelope.sender)
     start_s = getattr(body, "slot_start_s", None) or getattr(body, "first_start_s", None)

@@ -93,11 +93,10 @@ class Recomputation:
             self.days[tariff.billing_day] = starts = _list_starts(body.first_start_s, body.slots)
             self._middle_prices |= dict.fromkeys(starts, (tariff.feed_in_micro_per_kwh + top) // 2)
         elif kind == "order":
-            side = BUY if payload.side.name == "BID" else SELL
-            prices = payload.price_micro_per_kwh, payload.limit_micro_per_kwh
-            self._orders[body.slot_start_s][sender] = Order(
-                sender, side, *prices, payload.energy_wh
-            )
+            self._place(sender, body.slot_start_s, payload)
+        elif kind == "order_batch":
+            for start_s, order in zip(body.slot_starts_s, payload.orders, strict=True):
+                self._place(sender, start_s, order)
         elif kind == "cancel":
             del self._orders[body.slot_start_s][sender]
         elif kind == "reading_batch":
@@ -111,6 +110,11 @@ class Recomputation:
         elif kind == "phase":
             for start_s in _list_starts(body.first_start_s, body.slots):
                 self._enter_phase(start_s, body.phase.name, time_s)
+
+    def _place(self, sender: str, start_s: int, order: Any) -> None:
+        side = BUY if order.side.name == "BID" else SELL
+        prices = order.price_micro_per_kwh, order.limit_micro_per_kwh
+        self._orders[start_s][sender] = Order(sender, side, *prices, order.energy_wh)
 
     def _enter_phase(self, start_s: int, phase: str, time_s: int) -> None:
         if phase == "CLEARED" and time_s >= start_s:

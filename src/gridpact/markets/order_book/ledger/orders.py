@@ -2,19 +2,28 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from itertools import pairwise
+
 from msgspec.structs import replace
 
 from gridpact.core.model import Order, Side, SlotContracts, SlotOrders, SlotTariff, Verdict
 from gridpact.core.units import money_nano
 from gridpact.ledger.kernel import Draft, Leg, account_key
 from gridpact.ledger.orderbook.rules import NO_BOOK, book_rules
-from gridpact.ledger.rules.admission import admit, is_metered
+from gridpact.ledger.rules.admission import Admission, admit, admit_each, is_metered
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.order_limits import read_limit
 from gridpact.ledger.rules.terms import StateReader
-from gridpact.ledger.rules.transactions import CancelOrder, OrderPayload, PlaceOrder
+from gridpact.ledger.rules.transactions import (
+    CancelOrder,
+    OrderBatchPayload,
+    OrderPayload,
+    PlaceOrder,
+    PlaceOrderBatch,
+)
 from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal, seals_of
 from gridpact.markets.order_book.ledger.terms import Terms, terms_of
 
@@ -63,37 +72,71 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
     MECHANISM_WRONG, BEYOND_DEVICES, BEYOND_GRID_LIMIT.
     """
     admitted = admit(call, body.market, body.slot_start_s)
-    if isinstance(admitted, Verdict):
-        return admitted
-    market, slot, account = admitted
-    terms = terms_of(market)
-    verdict = validate_order(payload, slot.tariff, terms)
-    if verdict != _ACCEPTED:
-        return verdict
-    key = position_key("orders", call.sender, body.market, body.slot_start_s)
-    stored = call.draft.get(key, SlotOrders)
-    orders = stored.orders if stored is not None else []
-    rules = book_rules(market)
-    if len(orders) >= rules.orders_per_slot:
-        return Verdict.TOO_MANY_ORDERS
-    escrow = exposure_nano(payload, slot.tariff, terms)
-    if not account.can_hold(escrow):
-        return Verdict.INSUFFICIENT_FUNDS
-    if not is_metered(call, slot):
-        return Verdict.METER_MISSING
-    if rules.sealed_deposit_nano:
-        return Verdict.SEALING_WRONG
-    if rules is NO_BOOK:
-        return Verdict.MECHANISM_WRONG
-    side, start_s = payload.side, body.slot_start_s
-    if limit := read_limit(call.draft, market, call.sender, start_s, side):
-        total_wh = sum_contracts_wh(call.draft, call.sender, body.market, start_s, side)
-        total_wh += payload.energy_wh + sum(item.energy_wh for item in orders if item.side == side)
-        if total_wh > limit.energy_wh:
-            return limit.verdict
-    call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
-    order = open_order(call.envelope.nonce, payload, escrow)
-    call.draft.put(key, SlotOrders([*orders, order]))
+    return _place(call, [(body.slot_start_s, admitted, payload)])
+
+
+def place_order_batch(call: Call, body: PlaceOrderBatch, payload: OrderBatchPayload) -> Verdict:
+    """Add one open order to each of several slots, either all or none.
+
+    Each order has the transaction's nonce. The result is RANGE_WRONG unless the slots ascend and
+    each has one order. Otherwise it is that of the first order that `order` would reject.
+
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, RANGE_WRONG, GATE_CLOSED,
+    PRICE_OUT_OF_BAND, LIMIT_WRONG, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS, METER_MISSING,
+    SEALING_WRONG, MECHANISM_WRONG, BEYOND_DEVICES, BEYOND_GRID_LIMIT.
+    """
+    starts_s = body.slot_starts_s
+    # Within a slot, sender and nonce identify an order, so no slot may appear twice.
+    is_ascending = all(earlier < later for earlier, later in pairwise(starts_s))
+    if not is_ascending or len(starts_s) != len(payload.orders):
+        return Verdict.RANGE_WRONG
+    admissions = admit_each(call, body.market, starts_s)
+    return _place(call, zip(starts_s, admissions, payload.orders, strict=True))
+
+
+def _place(call: Call, new: Iterable[tuple[int, Admission | Verdict, OrderPayload]]) -> Verdict:
+    """Add orders to distinct slots of one market, with a single posting for their escrow."""
+    draft, sender = call.draft, call.sender
+    writes: dict[str, SlotOrders] = {}
+    total_nano = 0
+    opening = None
+    for start_s, admitted, payload in new:
+        if not isinstance(admitted, Admission):
+            return admitted
+        market, slot, account = admitted
+        # The slots of a day that opened together have the same meters.
+        if opening != (slot.opened_phase, slot.tariff.billing_day):
+            opening = (slot.opened_phase, slot.tariff.billing_day)
+            has_meter = is_metered(call, slot)
+            terms, rules = terms_of(market), book_rules(market)
+        verdict = validate_order(payload, slot.tariff, terms)
+        if verdict != _ACCEPTED:
+            return verdict
+        key = position_key("orders", sender, market.market, start_s)
+        stored = draft.get(key, SlotOrders)
+        orders = stored.orders if stored is not None else []
+        if len(orders) >= rules.orders_per_slot:
+            return Verdict.TOO_MANY_ORDERS
+        escrow_nano = exposure_nano(payload, slot.tariff, terms)
+        total_nano += escrow_nano
+        if not account.can_hold(total_nano):
+            return Verdict.INSUFFICIENT_FUNDS
+        if not has_meter:
+            return Verdict.METER_MISSING
+        if rules.sealed_deposit_nano:
+            return Verdict.SEALING_WRONG
+        if rules is NO_BOOK:
+            return Verdict.MECHANISM_WRONG
+        side = payload.side
+        if limit := read_limit(draft, market, sender, start_s, side):
+            total_wh = sum_contracts_wh(draft, sender, market.market, start_s, side)
+            total_wh += sum(order.energy_wh for order in orders if order.side == side)
+            if total_wh + payload.energy_wh > limit.energy_wh:
+                return limit.verdict
+        writes[key] = SlotOrders([*orders, open_order(call.envelope.nonce, payload, escrow_nano)])
+    draft.post(Leg(account_key(sender), -total_nano, total_nano))
+    for key, value in writes.items():
+        draft.put(key, value)
     return _ACCEPTED
 
 

@@ -187,8 +187,8 @@ def folder(tmp_path_factory):
         ("--no-deputy", "No deputy is named"),
         ("--hand-over", "No deputy is named"),
         ("--remove validator-4", "only pbft and cometbft can"),
-        ("--rules 9", "rules up to version 8, not 9"),
-        ("--rules 6", "only rules 9 can follow"),
+        ("--rules 10", "rules up to version 9, not 10"),
+        ("--rules 6", "only rules 10 can follow"),
     ],
 )
 def test_a_wrong_proposal_is_explained_and_not_sent(folder, options, message):

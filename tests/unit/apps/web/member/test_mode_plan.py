@@ -6,7 +6,7 @@ import shutil
 import msgspec
 import pytest
 from tests.support.battery_street import SUNNY_DAY, found_sunny_street
-from tests.support.contract_days import instruct, list_accepted
+from tests.support.contract_days import instruct, list_orders
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.member.test_schedule import create_token
 
@@ -19,7 +19,6 @@ from gridpact.community.membership.battery_reports import (
 )
 from gridpact.community.office import Office
 from gridpact.core.model import Side
-from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.agents.battery import HomeBattery
 from gridpact.operations.agents.contract import find_instructions
 
@@ -63,7 +62,7 @@ def test_spare_energy_is_offered_and_lowers_both_bills(street):
     next_dawn_s = street.now.timestamp() + 86_400
     for hours in (SUNNY_DAY[7:], SUNNY_DAY[:6], SUNNY_DAY[6:], SUNNY_DAY[:1]):
         street.live(hours)
-    orders = {b.slot_start_s: order for b, order in list_accepted(street.folder, Kind.ORDER, "m1")}
+    orders = dict(list_orders(street.folder, "m1"))
     assert orders[next_dawn_s].side == Side.OFFER
     assert orders[next_dawn_s].submitted_ms == 1000 * (next_dawn_s - 900 - 3600)
     # Neighbours get 4.5 kWh more at night, and 2 kWh less while the battery refills.
