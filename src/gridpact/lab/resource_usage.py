@@ -12,7 +12,7 @@ def processor_s() -> float:
     return sum(usage.ru_utime + usage.ru_stime for usage in spent)
 
 
-def peak_memory_mb() -> int:
-    """Return the peak resident memory of this process."""
-    kilobytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+def peak_memory_mb(usage: resource.struct_rusage | None = None) -> int:
+    """Return the peak resident memory in a usage report; by default, that of this process."""
+    kilobytes = (usage or resource.getrusage(resource.RUSAGE_SELF)).ru_maxrss
     return kilobytes // (2**20 if sys.platform == "darwin" else 2**10)

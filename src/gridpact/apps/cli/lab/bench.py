@@ -35,6 +35,8 @@ BENCHES = {
 """Import path of each benchmark; they are imported lazily because some need extras."""
 ONLY_BY_NAME = ("growth",)
 """Benchmarks that run only when they are named, because they take long."""
+MARKET_LIFE = "gridpact.lab.benches.market_life:bench_market_life"
+"""The case that `growth` runs if it is given members or months."""
 WITH_DAYS = ("day", "community", "web")
 
 
@@ -50,6 +52,14 @@ def bench(
     as_json: Json = False,
     minutes: Annotated[
         int | None, typer.Option(min=1, help="Minutes for which `idle` measures; by default 1.")
+    ] = None,
+    members: Annotated[
+        int | None,
+        typer.Option(min=4, help="Make `growth` measure each monthly step of so many members."),
+    ] = None,
+    months: Annotated[
+        int | None,
+        typer.Option(min=1, max=120, help="Make `growth` measure each step of so many months."),
     ] = None,
 ) -> None:
     """Run performance benchmarks.
@@ -72,14 +82,19 @@ def bench(
         problems.append(Problem("--days", f"{days} is not in 1..{DAYS_MAX}"))
     if minutes is not None and name != "idle":
         problems.append(Problem("--minutes", "applies only to the benchmark `idle`"))
+    given = {"days": days, "minutes": minutes, "members": members, "months": months}
+    options = {key: value for key, value in given.items() if value}
+    if name != "growth":
+        text = "applies only to the benchmark `growth`"
+        problems += [Problem(f"--{key}", text) for key in ("members", "months") if key in options]
     if problems:
         raise InputError(problems)
     results: dict[str, dict[str, object]] = {}
     names = [n for n in BENCHES if n not in ONLY_BY_NAME] if name is None else [name]
     for done, bench_name in enumerate(names):
-        module, _, function = BENCHES[bench_name].partition(":")
+        path = MARKET_LIFE if members or months else BENCHES[bench_name]
+        module, _, function = path.partition(":")
         measure = getattr(import_module(module), function)
-        options = {key: value for key, value in (("days", days), ("minutes", minutes)) if value}
         with progress_bar(f"measuring {bench_name}", quiet=as_json, animated=False) as show:
             show(done, len(names))
             for case, figures in measure(**options).items():
