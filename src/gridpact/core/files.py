@@ -205,6 +205,17 @@ def write_durably(path: Path, data: bytes | bytearray, mode: int = 0o666) -> Non
         os.fsync(file.fileno())
 
 
+def copy_durably(source: Path, path: Path, mode: int) -> None:
+    """Copy a file in pieces to a new one, and sync that to disk; raise OSError on failure."""
+    with (
+        source.open("rb") as original,
+        open(path, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file,
+    ):
+        shutil.copyfileobj(original, file)
+        file.flush()
+        os.fsync(file.fileno())
+
+
 def sync_folder(folder: Path) -> None:
     """Sync a folder's entries to disk, except on Windows, where folders cannot be opened."""
     if os.name == "nt":

@@ -1,29 +1,34 @@
 """The update of one folder to the installed version, as the folder's user.
 
-All checks and a first migration run on a temporary copy, because even reading an SQLite database
-can change its files. The only write to the folder is the last step, which is one transaction.
+The folder is copied once. All checks and a first migration in memory run on that copy, because even
+reading an SQLite database can change its files, and the copy then becomes the backup. The only
+write to the folder is the last step, which is one transaction.
 No file is ever put back, so a validator's record of its signatures cannot become older.
 """
 
 from __future__ import annotations
 
-import filecmp
 import os
 import shutil
+import sqlite3
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager
 from datetime import datetime
 from pathlib import Path
 
 from gridpact.apps.server.inspection import describe_error, is_partner, is_set_up
 from gridpact.apps.server.update_marks import mark_failed, mark_passed, mark_started
 from gridpact.community.actions.backups.before_update import locate_update_backup
-from gridpact.community.actions.backups.folders import back_up, check_records
+from gridpact.community.actions.backups.folders import check_copy, copy_file, name_backup
 from gridpact.community.actions.backups.records import is_kept
 from gridpact.community.database.connection import migrate_database
+from gridpact.community.database.migrations import FORMAT, select_format
 from gridpact.community.database.versions import DATABASE
+from gridpact.community.demo_guard import require_real
 from gridpact.community.office import KEY, LEDGER, Office, is_moving
 from gridpact.community.payments.balances import dues
+from gridpact.community.periods.run_log import stop_runs
+from gridpact.community.restore import mark_as_backup
 from gridpact.core.errors import GridpactError, StoreError
 from gridpact.core.files import LOCK, sync_folder, take_lock, temporary_folder
 from gridpact.core.version import __version__
@@ -32,7 +37,7 @@ from gridpact.node.membership.layout import SIGNER
 from gridpact.node.membership.settings import NODE
 from gridpact.node.signer.keyfile import public_key
 from gridpact.node.storage.store import LOCK as LEDGER_LOCK
-from gridpact.node.verification.backup import copy_ledger
+from gridpact.node.verification.backup import check_ledger
 from gridpact.operations.doctor.facts import read_validator_facts
 
 
@@ -73,35 +78,57 @@ def _update(folder: Path) -> None:
         Office.open(folder)  # raises the error that says how to finish the move
     place = locate_update_backup(folder)
     place.mkdir(mode=0o700, exist_ok=True)
+    now = datetime.now().astimezone()
     with temporary_folder(place / "trial", folder) as scratch:
-        trial = scratch / "copy" / folder.name
+        copy = scratch / "backup" / name_backup(folder, now)
         try:
-            _copy_files(folder, trial)
-            backup = _rehearse(folder, trial, scratch / "backup")
+            if (folder / NODE).exists():
+                read_validator_facts(folder)
+                signer.show(folder / SIGNER)
+                if not (folder / LEDGER).exists():  # The node creates it, or asks its peers.
+                    return
+            if is_partner(folder):
+                # A partner has nothing to migrate, and its peers hold the ledger. A backup would
+                # only keep readings that the validator later confirms to have erased.
+                _copy_files(folder, list(_list_files(folder / LEDGER, f"{LEDGER}/")), copy)
+                check_ledger(copy / LEDGER)
+                return
+            _back_up(folder, copy, now)
         except GridpactError as error:
-            raise GridpactError(str(error).replace(str(trial), str(folder))) from error
-        if backup is None:
-            return
+            raise GridpactError(str(error).replace(str(copy), str(folder))) from error
         # A repeated update must not replace the backup that the former version can open.
-        if not (place / __version__).exists() or _has_changed(folder, trial):
-            _keep_backup(backup, place / __version__, scratch)
-    # Deleting the copy has freed more space than SQLite's journal takes.
+        if not (place / __version__).exists() or _needs_migration(copy):
+            _keep_backup(copy.parent, place / __version__, scratch)
     migrate_database(folder)
 
 
-def _copy_files(folder: Path, trial: Path) -> None:
-    """Copy the files of a backup as they are, with the journals that a crash has left."""
-    names = list(_list_files(folder, ""))
-    # The copy, its backup and the migration's journal must not fill a disk that others share.
-    needed = 3 * sum((folder / name).stat().st_size for name in names)
+def _back_up(folder: Path, copy: Path, now: datetime) -> None:
+    """Copy and check an office. The copy keeps its format, so that the former version opens it."""
+    _copy_files(folder, list(_list_files(folder, "")), copy)
+    # This rolls back interrupted transactions, migrates the records in memory, and decodes all
+    # documents, as the web app does when it starts.
+    dues(check_copy(copy))
+    require_real(copy)
+    public_key(copy / KEY)
+    check_ledger(copy / LEDGER)
+    mark_as_backup(copy, now)
+    stop_runs(copy)
+
+
+def _copy_files(folder: Path, names: list[str], copy: Path) -> None:
+    """Copy files without opening their databases, with the journals that a crash has left."""
+    sizes = {name: (folder / name).stat().st_size for name in names}
+    # The update must not fill a disk that others share. Beside the copy, the migration needs its
+    # journal and room to grow, and a database grows by at most its write-ahead log.
+    needed = sum(sizes.values()) + 2 * sizes.get(DATABASE, 0)
+    needed += sum(size for name, size in sizes.items() if name.endswith("-wal"))
     if (free := shutil.disk_usage(folder.parent).free) < needed:
         raise StoreError(
             f"The update needs {needed / 1e6:.1f} MB in {folder.parent}, but only "
             f"{free / 1e6:.1f} MB are free. Free some space."
         )
     for name in names:
-        (trial / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(folder / name, trial / name)
+        copy_file(folder, Path(name), copy)
 
 
 def _list_files(folder: Path, prefix: str) -> Iterator[str]:
@@ -113,31 +140,11 @@ def _list_files(folder: Path, prefix: str) -> Iterator[str]:
             yield name
 
 
-def _rehearse(folder: Path, trial: Path, target: Path) -> Path | None:
-    """Check and migrate the copy; return `target` if it now has a backup of an office."""
-    if (trial / NODE).exists():
-        read_validator_facts(trial)
-        signer.show(folder / SIGNER)
-        if not (trial / LEDGER).exists():  # The node creates it, or gets it from its peers.
-            return None
-        if is_partner(trial):
-            # A partner has nothing to migrate, and its peers hold the ledger. A backup would only
-            # keep readings that the validator later confirms to have erased.
-            copy_ledger(trial / LEDGER, target)
-            return None
-    check_records(trial)  # also rolls back interrupted transactions, which `back_up` cannot
-    public_key(trial / KEY)
-    back_up(trial, target, datetime.now().astimezone())
-    migrate_database(trial)
-    dues(Office.open(trial))  # decodes all documents, as the web app does when it starts
-    return target
-
-
-def _has_changed(folder: Path, trial: Path) -> bool:
-    """Return whether the migration has changed the copy's database."""
-    with suppress(FileNotFoundError):  # Version 0.1 had no database.
-        return not filecmp.cmp(folder / DATABASE, trial / DATABASE, shallow=False)
-    return True
+def _needs_migration(copy: Path) -> bool:
+    if not (copy / DATABASE).exists():  # Version 0.1 had no database.
+        return True
+    with closing(sqlite3.connect(copy / DATABASE)) as db:
+        return select_format(db) != FORMAT
 
 
 def _keep_backup(backup: Path, target: Path, scratch: Path) -> None:

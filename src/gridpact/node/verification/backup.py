@@ -47,6 +47,15 @@ def copy_ledger(ledger: Path, target: Path) -> int:
         target.mkdir()
         write_durably(target / GENESIS, (ledger / GENESIS).read_bytes())
     copy_database(ledger / DATABASE, target / DATABASE)
-    with closing(LedgerStore.open(target)) as store:
+    return check_ledger(target)
+
+
+def check_ledger(copy: Path) -> int:
+    """Check the pages and the state of a ledger that nobody else uses, and return its height.
+
+    Raises:
+        StoreError: the ledger is corrupt.
+    """
+    with closing(LedgerStore.open(copy)) as store:
         check_soundness(store, all_pages=True)
         return LiveLedger(store, stored_engine(store)).application.height

@@ -20,7 +20,9 @@ from gridpact.community.actions.backups.before_update import (
 )
 from gridpact.community.database.migrations import FORMAT, select_format
 from gridpact.community.folder_lock import lock_folder
+from gridpact.community.restore import is_restored
 from gridpact.core.version import __version__
+from gridpact.node.duty_key import DUTY_KEY, SEALED
 
 
 @pytest.fixture
@@ -73,6 +75,38 @@ def test_a_damaged_folder_stays_as_it_is(folder, name, is_lost):
     assert_fails_untouched(folder)
 
 
+def test_an_update_needs_room_for_one_backup_without_the_cache(folder, monkeypatch):
+    (folder / "scan.pdf").write_bytes(bytes(4_000_000))
+    size = sum(map(len, read_files(folder).values()))
+    (folder / "ledger/.cache").mkdir(exist_ok=True)
+    (folder / "ledger/.cache/checkpoint").write_bytes(bytes(size))
+    usage, check, used = shutil.disk_usage(folder), update.check_ledger, []
+
+    def measure(ledger):
+        used.append(sum(map(len, read_files(locate_update_backup(folder)).values())))
+        return check(ledger)
+
+    monkeypatch.setattr(update, "check_ledger", measure)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage._replace(free=size // 2))
+    assert_fails_untouched(folder)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage._replace(free=size * 1.3))
+    assert update_folder(folder) == ""
+    assert max(used) < size * 1.1
+    (backup,) = list_backups(folder)
+    assert is_restored(backup)
+    assert not (backup / "ledger/.cache").exists()
+
+
+def test_the_backup_of_a_validator_has_no_open_duty_key(tmp_path):
+    folder = copy_private(HERE / "d4c14721f/consortium/sonnfeld", tmp_path / "sonnfeld")
+    before = read_files(folder)
+    assert update_folder(folder) == ""
+    assert dict(before.items() ^ read_files(folder).items()).keys() <= {"office.sqlite"}
+    (backup,) = list_backups(folder)
+    assert before[DUTY_KEY] not in read_files(backup).values()
+    assert (backup / DUTY_KEY).with_suffix(SEALED).exists()
+
+
 def test_a_folder_in_use_is_not_updated(folder):
     with lock_folder(folder):
         assert_fails_untouched(folder)
@@ -83,7 +117,7 @@ def test_a_full_disk_costs_no_earlier_backup(folder, monkeypatch):
         raise OSError(errno.ENOSPC, "full")
 
     (locate_update_backup(folder) / "0.0.1" / "former").mkdir(parents=True)
-    monkeypatch.setattr(shutil, "copy2", fail)
+    monkeypatch.setattr(shutil, "copyfileobj", fail)
     assert_fails_untouched(folder)
 
 
@@ -92,7 +126,7 @@ def test_an_interrupted_update_counts_as_failed_until_it_is_repeated(folder, mon
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:
-        patch.setattr(update, "check_records", interrupt)
+        patch.setattr(update, "check_copy", interrupt)
         with pytest.raises(KeyboardInterrupt):
             update_folder(folder)
     assert inspect_folder(folder).health == "update-failed"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shutil
 import sqlite3
+import tracemalloc
 from contextlib import closing
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
@@ -16,6 +17,7 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.community.actions.backups import folders as backup
 from gridpact.community.actions.backups.folders import back_up, list_surplus_backups, thin_out
+from gridpact.community.actions.backups.records import is_kept, stamp_records
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.office import KEY, LEDGER, Office
@@ -34,6 +36,22 @@ def restore(office, copy):
     shutil.rmtree(office.folder)
     shutil.copytree(copy, office.folder)
     return Office.open(office.folder)
+
+
+def test_a_backup_holds_no_large_file_in_memory_and_omits_the_cache(office, tmp_path):
+    size = 2**25
+    (office.folder / "large").write_bytes(bytes(size))
+    (office.folder / "ledger/.cache").mkdir(exist_ok=True)
+    (office.folder / "ledger/.cache/checkpoint").write_bytes(b"personal")
+    tracemalloc.start()
+    try:
+        copy, _ = back_up(office.folder, tmp_path / "usb", NOW)
+        assert tracemalloc.get_traced_memory()[1] < size / 2
+    finally:
+        tracemalloc.stop()
+    assert (copy / "large").stat().st_size == size
+    assert not list(copy.rglob("checkpoint"))
+    assert "ledger/.cache/checkpoint" not in stamp_records(office.folder, is_kept)
 
 
 def test_a_restored_backup_issues_nothing_until_it_is_confirmed(office, tmp_path):

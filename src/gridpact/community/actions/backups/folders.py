@@ -22,7 +22,7 @@ from gridpact.community.periods.mail import SENT, DeliveryRecord
 from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, mark_as_backup
 from gridpact.core.errors import InputError, Problem, StoreError
-from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
+from gridpact.core.files import OWNER_ONLY, copy_durably, write_durably, written_aside
 from gridpact.core.text.translation import Message
 from gridpact.node.duty_key import DUTY_KEYS, SEALED
 from gridpact.node.signer.keyfile import public_key
@@ -72,7 +72,7 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
         raise InputError(
             [Problem(str(target), "is inside the community's folder; choose a location outside it")]
         )
-    place = target / f"{folder.resolve().name}-{now.strftime(NAME)}"
+    place = target / name_backup(folder, now)
     for _ in range(TRIES):
         try:
             with written_aside(place) as aside:
@@ -96,6 +96,23 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
     raise StoreError(
         f"{folder}: another command keeps changing this folder; try again when it has finished"
     )
+
+
+def name_backup(folder: Path, now: datetime) -> str:
+    """Return the name of a community's backup."""
+    return f"{folder.resolve().name}-{now.strftime(NAME)}"
+
+
+def copy_file(folder: Path, name: Path, copy: Path) -> None:
+    """Copy one file into a backup. It can be of any size, such as a frozen ledger."""
+    place = copy / name
+    place.parent.mkdir(parents=True, exist_ok=True)
+    # A duty key has no passphrase, and its holder can run the market.
+    if len(name.parts) == 1 and name.match(f"{DUTY_KEYS}.json"):
+        sealed = seal_for_office((folder / name).read_bytes(), public_key(folder / KEY))
+        write_durably(place.with_suffix(SEALED), sealed.encode(), OWNER_ONLY)
+    else:
+        copy_durably(folder / name, place, OWNER_ONLY)
 
 
 def thin_out(folder: Path, target: Path) -> list[Path]:
@@ -138,14 +155,7 @@ def _copy(folder: Path, copy: Path) -> int:
     """Copy all files; return the height of the ledger."""
     height = copy_ledger(folder / LEDGER, copy / LEDGER)
     for path in _list_files(folder):
-        place = copy / path.relative_to(folder)
-        place.parent.mkdir(parents=True, exist_ok=True)
-        content = path.read_bytes()
-        # A duty key has no passphrase, and its holder can run the market.
-        if path.parent == folder and path.match(f"{DUTY_KEYS}.json"):
-            place = place.with_suffix(SEALED)
-            content = seal_for_office(content, public_key(folder / KEY)).encode()
-        write_durably(place, content, OWNER_ONLY)
+        copy_file(folder, path.relative_to(folder), copy)
     for path in folder.glob(f"*{DATABASE}"):
         if path.name != OFFICE_DATABASE:
             copy_database(path, copy / path.name)

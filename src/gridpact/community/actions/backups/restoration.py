@@ -46,6 +46,7 @@ from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.office_copy.encryption import read_copy
 from gridpact.node.office_copy.heads import Head, SignedHead
 from gridpact.node.signer.keyfile import SigningKey, public_key
+from gridpact.node.storage.store import delete_cache
 
 
 class _Source(NamedTuple):
@@ -217,6 +218,8 @@ def stage_backup(folder: Path, backup: Path | IO[bytes]) -> Restoration:
         if not (place / SETTINGS).is_file():
             raise build_stop("copy_missing", [Problem("", Message("This is not a backup."))])
         restoration.staging = place
+        # A folder that was copied by hand can have derived files, such as an audit's checkpoint.
+        delete_cache(place / LEDGER)
         _check(place)
         zone = _describe(restoration).settings.zone
         if (place / MARK).exists() and (made := read_restore(place).made):
