@@ -15,13 +15,14 @@ from typing import Any, Generic
 
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Side, SlotState
+from gridpact.core.model import OPEN_PHASES, Phase, Side, SlotState
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.app.transaction_types import LEAVES
-from gridpact.ledger.kernel import Privacy, owner_of
+from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules.device_limits import read_power_range
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
+from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.dispatch import Dispatch
 from gridpact.operations.agents.history import SlotEnergy
@@ -34,16 +35,19 @@ from gridpact.operations.agents.instructions import (
 from gridpact.operations.duty import Context, Step
 from gridpact.operations.view import LedgerView
 
+_PUBLIC, _OWNED = Privacy.PUBLIC, Privacy.OWNED
+"""Aliases that avoid the slow enum attribute lookup for every entry."""
+
 
 def is_visible(key: str, member: str) -> bool:
     """Return whether a state entry is public or belongs to the member."""
-    namespace, separator, _ = key.partition("/")
+    namespace, separator, rest = key.partition("/")
     leaf = LEAVES.get(namespace)
     if leaf is None:
         return False
-    if leaf.privacy is Privacy.OWNED:
-        return bool(separator) and owner_of(key) == member
-    return leaf.privacy is Privacy.PUBLIC
+    if leaf.privacy is _OWNED:
+        return bool(separator) and rest.partition("/")[0] == member
+    return leaf.privacy is _PUBLIC
 
 
 class MemberView(LedgerView):
@@ -92,10 +96,11 @@ class AgentContext(Generic[InstructionsType]):
         """Forecast export minus import by slot, within the power of the registered devices."""
         forecast, slots = {}, self.forecast(starts)
         planned_wh = self.read_planned_wh() if slots else {}
+        selling = read_power_range(self.view, self.member, Side.OFFER)
+        buying = read_power_range(self.view, self.member, Side.BID)
         for slot in slots:
             net_wh = planned_wh.get(slot.start_s, slot.export_wh - slot.import_wh)
-            side = Side.OFFER if net_wh > 0 else Side.BID
-            power = read_power_range(self.view, self.member, side)
+            power = selling if net_wh > 0 else buying
             energy_wh = power.cap_wh(abs(net_wh), self.market.slot_length_s)
             forecast[slot.start_s] = energy_wh if net_wh > 0 else -energy_wh
         return forecast
@@ -122,6 +127,13 @@ class MarketAgent(Generic[InstructionsType]):
     """Returns a member's dispatch schedule, in a market whose clearing schedules its plants."""
     pause: Callable[[AgentContext[InstructionsType]], Iterable[Step]] | None = None
     """Optional function that is called instead of `plan` while the member has paused trading."""
+
+
+def count_slots(context: Context, phase: Phase) -> tuple[int, ...]:
+    """Return how many slots of each unfinished day have reached a phase; cheap, for a `watch`."""
+    schedule = context.view.get(schedule_key(context.market.market), Schedule)
+    index = OPEN_PHASES.index(phase)
+    return tuple([day.reached[index] for day in schedule.days]) if schedule else ()
 
 
 def load_agent(mechanism: str) -> MarketAgent[Any]:

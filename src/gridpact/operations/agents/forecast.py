@@ -67,15 +67,23 @@ def predict_from_recent_days(days: Mapping[int, Profile]) -> Profile:
         _DAILY_DECAY ** (age - ages[0]) * (_SAME_WEEKDAY_WEIGHT if age % 7 == 0 else 1)
         for age in ages
     ]
-    means: list[float | None] = []
-    for values in zip(*(days[age] for age in ages), strict=True):
-        total = known = 0.0
-        for weight, energy_wh in zip(weights, values, strict=True):
-            if energy_wh is not None:
-                total += weight * energy_wh
-                known += weight
-        means.append(total / known if known else None)
-    return means
+    slots = len(days[ages[0]]) if ages else 0
+    totals = [0.0] * slots
+    complete = 0.0
+    known: list[float] = []
+    # Until a day has a gap, all slots have the same sum of weights, `complete`.
+    for weight, age in zip(weights, ages, strict=True):
+        profile = days[age]
+        if any(profile):
+            pairs = zip(totals, profile, strict=True)
+            totals = [total + weight * wh if wh else total for total, wh in pairs]
+        if known or None in profile:
+            pairs = zip(known or [complete] * slots, profile, strict=True)
+            known = [total if wh is None else total + weight for total, wh in pairs]
+        else:
+            complete += weight
+    sums = zip(totals, known or [complete] * slots, strict=True)
+    return [total / weight if weight else None for total, weight in sums]
 
 
 NAIVE, _PREVIOUS_DAY = "last week", "the previous day"
@@ -144,17 +152,37 @@ def forecast_slots(
     history: History, fallback: StandardProfile, starts: Iterable[int]
 ) -> list[SlotEnergy]:
     """Forecast slots from the readings before them, or else from a standard profile."""
-    slots = {start_s: history.localize(start_s) for start_s in starts}
-    if not slots:
-        return []
-    first_s = min(slots)
-    imports, exports = (
-        _Model(history, direction, first_s, slots[first_s].day) for direction in Direction
-    )
-    expected = []
-    for start_s, slot in slots.items():
-        import_wh, export_wh = imports.predict(*slot), exports.predict(*slot)
-        if import_wh is None or export_wh is None:
-            import_wh, export_wh = fallback.estimate_wh(start_s, history.length_s)
-        expected.append(SlotEnergy(start_s, round(import_wh), round(export_wh), Quality.ESTIMATED))
-    return expected
+    return Forecaster(history).forecast_slots(fallback, list(starts))
+
+
+class Forecaster:
+    """Forecasts from a changing history, which repeat the backtest only if its inputs differ."""
+
+    def __init__(self, history: History) -> None:
+        self.history = history
+        self._inputs: object = None
+        self._models: list[_Model] = []
+        self._expected: dict[int, SlotEnergy] = {}
+
+    def forecast_slots(self, fallback: StandardProfile, starts: Sequence[int]) -> list[SlotEnergy]:
+        """Forecast slots from the readings before them, or else from a standard profile."""
+        if not starts:
+            return []
+        history = self.history
+        first_s = min(starts)
+        day = history.localize(first_s).day
+        # All slots after the latest reading have the same readings before them.
+        inputs = (history.revision, day, min(first_s, history.last_start_s + 1), fallback)
+        if inputs != self._inputs:
+            self._models = [_Model(history, direction, first_s, day) for direction in Direction]
+            self._expected = {}
+            self._inputs = inputs
+        imports, exports = self._models
+        for start_s in set(starts).difference(self._expected):
+            slot = history.localize(start_s)
+            import_wh, export_wh = imports.predict(*slot), exports.predict(*slot)
+            if import_wh is None or export_wh is None:
+                import_wh, export_wh = fallback.estimate_wh(start_s, history.length_s)
+            energies_wh = round(import_wh), round(export_wh)
+            self._expected[start_s] = SlotEnergy(start_s, *energies_wh, Quality.ESTIMATED)
+        return [self._expected[start_s] for start_s in dict.fromkeys(starts)]

@@ -42,17 +42,27 @@ class History:
         self.zone, self.length_s = zone, length_s
         self.slots_per_day = SECONDS_PER_DAY // length_s
         self.days: dict[date, dict[int, SlotEnergy]] = {}
+        self.revision = 0
+        """A number that grows with every change."""
+        self.last_start_s = 0
+        """Start of the latest slot that was ever added, in Unix seconds."""
         self.update(slots)
 
     def update(self, slots: Iterable[SlotEnergy]) -> None:
         """Add slots' metered energy, replacing any stored for the same local date and time."""
         for slot in slots:
             day, time = self.localize(slot.start_s)
-            self.days.setdefault(day, {})[time] = slot
+            known = self.days.setdefault(day, {})
+            if known.get(time) != slot:
+                known[time] = slot
+                self.revision += 1
+                self.last_start_s = max(self.last_start_s, slot.start_s)
 
     def prune(self, count: int) -> None:
         """Keep only the latest `count` days."""
-        self.days = {day: self.days[day] for day in sorted(self.days)[-count:]}
+        for day in sorted(self.days)[:-count]:
+            del self.days[day]
+            self.revision += 1
 
     def localize(self, start_s: int) -> LocalSlot:
         """Return the local date and time of day of a slot."""
@@ -71,12 +81,13 @@ class History:
     ) -> dict[date, list[int | None]]:
         """Return the slot energies of up to `count` days before a time, latest day first."""
         last = self.localize(before_s - 1).day
+        is_import = direction is Direction.IMPORT
         profiles = {}
         for day in sorted((day for day in self.days if day <= last), reverse=True)[:count]:
             profile: list[int | None] = [None] * self.slots_per_day
             for time, (start_s, import_wh, export_wh, _) in self.days[day].items():
                 if start_s < before_s:
-                    profile[time] = import_wh if direction is Direction.IMPORT else export_wh
+                    profile[time] = import_wh if is_import else export_wh
             profiles[day] = profile
         return profiles
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta, tzinfo
+from functools import lru_cache
 
 from gridpact.core.model import Quality
 from gridpact.ledger.days.day_files import read_day_file, sum_points
@@ -12,6 +13,12 @@ from gridpact.ledger.days.types import DayEnergy, energy_key
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.duty import Context
+
+
+@lru_cache(maxsize=1)
+def _list_days(today: date) -> list[tuple[date, str]]:
+    days = (today - timedelta(days=age) for age in range(HISTORY_DAYS))
+    return [(day, day.isoformat()) for day in days]
 
 
 class LedgerHistory:
@@ -26,14 +33,14 @@ class LedgerHistory:
         view, market, member, now_s, *_ = context
         today = datetime.fromtimestamp(now_s, zone).date()
         known, self._versions = self._versions, {}
-        for day in (today - timedelta(days=age) for age in range(HISTORY_DAYS)):
-            imported = view.get(energy_key(member, market.market, day.isoformat()), DayEnergy)
-            traded = view.get(traded_key(member, market.market, day.isoformat()), TradedDay)
+        for day, name in _list_days(today):
+            imported = view.get(energy_key(member, market.market, name), DayEnergy)
+            traded = view.get(traded_key(member, market.market, name), TradedDay)
             settled = traded.slots if traded else []
             self._versions[day] = imported.version if imported else 0, len(settled)
             if self._versions[day] == known.get(day):
                 continue
-            file = imported and read_day_file(view, market.market, member, day.isoformat())
+            file = imported and read_day_file(view, market.market, member, name)
             # A metering point without values would look like one without energy.
             if file and file.points and not file.missing:
                 start_s, end_s = (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from datetime import tzinfo
 from functools import partial
@@ -24,8 +25,8 @@ from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, sched
 from gridpact.ledger.rules.transactions import ORDER_BATCH_SINCE, Kind
 from gridpact.node.client.submitter import Author
 from gridpact.operations.agents.battery import BatteryReport
-from gridpact.operations.agents.contract import AgentContext, MemberView, load_agent
-from gridpact.operations.agents.forecast import HISTORY_DAYS, forecast_slots
+from gridpact.operations.agents.contract import AgentContext, MarketAgent, MemberView, load_agent
+from gridpact.operations.agents.forecast import HISTORY_DAYS, Forecaster
 from gridpact.operations.agents.history import History, SlotEnergy
 from gridpact.operations.agents.instructions import (
     HomeInstructions,
@@ -68,6 +69,9 @@ class _Task:
         self, context: Context, inputs: Hashable, plan: Callable[[], Iterable[Step]], polls: bool
     ) -> Iterator[Step]:
         """Call `plan` if its inputs changed or a poll or retry is due, and yield its steps."""
+        is_idle = not (polls or self._unconfirmed or self._notices or self._rejection)
+        if is_idle and inputs == self._inputs:
+            return  # This is the case for nearly every member in every round.
         is_woken = any(isinstance(s, Wake) and s.at_s <= context.now_s for s in self._notices)
         is_due = polls or self._unconfirmed or is_woken
         if inputs != self._inputs or (is_due and context.now_s >= self._retry_s):
@@ -135,7 +139,8 @@ class MemberAgent:
         self._author, self._owns_orders = author, owns_orders
         self._overrides, self._local_readings = overrides or {}, local_readings
         self._ledger_history = LedgerHistory()
-        self._history: History | None = None
+        self._forecaster: Forecaster | None = None
+        self._agent: MarketAgent[Any] | None = None
         self._trading, self._retiring = _Task(), _Task()
         self._allowances = _Task()
 
@@ -150,10 +155,11 @@ class MemberAgent:
         if schedule is None:
             return
         stored = view.get(instructions_key(context.party), StoredInstructions)
-        opened = max((day.day for day in schedule.days if day.count(Phase.OPEN)), default="")
+        opened = next((day.day for day in reversed(schedule.days) if day.count(Phase.OPEN)), "")
         # A market without an agent may still have certificates to retire.
         if MARKETS[market.mechanism].agent:
-            agent, rating = load_agent(market.mechanism), get_rating(view, context.party)
+            agent = self._agent = self._agent or load_agent(market.mechanism)
+            rating = get_rating(view, context.party)
             yield from self._trading.run(
                 context,
                 (stored, opened, rating, agent.watch and agent.watch(context)),
@@ -196,7 +202,7 @@ class MemberAgent:
         if terms is None or plan is None:
             return
         zone = zone_of(terms.time_zone)
-        days = list_plans(view, market)
+        days = [day for day in list_plans(view, market) if day.day.end_s > now_s]
         slots = dict(_list_tradable_slots(context, days))
         if instructions.trade:
             yield from plan_preferences(context, instructions)
@@ -231,12 +237,13 @@ class MemberAgent:
         wanted = list(starts)
         if not wanted:
             return []
-        if self._history is None or self._history.zone != zone:
-            self._history = History((), zone, context.market.slot_length_s)
+        if self._forecaster is None or self._forecaster.history.zone != zone:
+            self._forecaster = Forecaster(History((), zone, context.market.slot_length_s))
             self._ledger_history = LedgerHistory()
-        self._history.update(self._ledger_history.read_changes(context, zone))
-        self._history.update(self._local_readings())
-        self._history.prune(HISTORY_DAYS)
+        history = self._forecaster.history
+        history.update(self._ledger_history.read_changes(context, zone))
+        history.update(self._local_readings())
+        history.prune(HISTORY_DAYS)
         plant_w = read_plant_w(context.view, context.party)
         annual_kwh, plant_kw = instructions.annual_kwh, instructions.plant_kw
         profile = StandardProfile(
@@ -244,7 +251,7 @@ class MemberAgent:
             ANNUAL_KWH if annual_kwh is None else annual_kwh,
             plant_w / W_PER_KW if plant_kw is None else plant_kw,
         )
-        return forecast_slots(self._history, profile, wanted)
+        return self._forecaster.forecast_slots(profile, wanted)
 
 
 def _takes_batches(context: Context) -> bool:
@@ -265,13 +272,18 @@ def _list_tradable_slots(
     """Yield the uncleared slots that still take transactions and in which the member is metered."""
     view, market, member, now_s, *_ = context
     for plan in plans:
-        closed = (s for s in plan.list_waiting(Phase.CLEARED) if now_s < plan.compute_lapse_s(s))
-        open_ = (s for s in plan.list_waiting(Phase.CLOSED) if now_s < plan.compute_gate_s(s))
-        for start_s in (*closed, *open_):
-            slot = cast("SlotState", view.value(slot_key(market.market, start_s)))
-            # A member that has left since the day opened still has its meter there.
-            services = (
-                service_days(view, member, m.meter) for m in active_meters(view, member, slot)
-            )
-            if any(days is None or days.includes(plan.day.day) for days in services):
-                yield start_s, slot
+        closed = plan.list_waiting(Phase.CLEARED)
+        open_ = plan.list_waiting(Phase.CLOSED)
+        starts = (
+            *closed[bisect_right(closed, now_s, key=plan.compute_lapse_s) :],
+            *open_[bisect_right(open_, now_s, key=plan.compute_gate_s) :],
+        )
+        if not starts:
+            continue
+        slots = cast("list[SlotState]", [view.value(slot_key(market.market, s)) for s in starts])
+        # A day opens as a whole, so all its slots have the same meters. A member that has left
+        # since then still has its meter there.
+        meters = active_meters(view, member, slots[0])
+        services = (service_days(view, member, meter.meter) for meter in meters)
+        if any(days is None or days.includes(plan.day.day) for days in services):
+            yield from zip(starts, slots, strict=True)

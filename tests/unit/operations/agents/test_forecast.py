@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from random import Random
 from zoneinfo import ZoneInfo
 
 import pytest
 
 from gridpact.core.model import Quality
-from gridpact.operations.agents.forecast import forecast_slots
+from gridpact.operations.agents.forecast import Forecaster, forecast_slots
 from gridpact.operations.agents.history import History, SlotEnergy
 from gridpact.operations.agents.standard_profile import StandardProfile
 
@@ -87,3 +88,22 @@ def test_the_sun_shines_at_local_noon_and_most_in_the_local_summer(zone, summer,
         < profile.estimate_wh(day_s + DAY_S // 2, HOUR_S)[1]
     )
     assert sum_kwh(profile, at(summer, 15, zone), 1)[1] > 2 * sum_kwh(profile, day_s, 1)[1]
+
+
+def test_a_reused_forecaster_equals_a_new_one():
+    rng = Random(1)
+    first_s = 1_780_000_200 // 3600 * 3600
+    forecaster = Forecaster(History((), VIENNA, 3600))
+    for step in range(200):
+        day_s = first_s + rng.randrange(8) * 86_400 if step % 5 == 0 else first_s + 7 * 86_400
+        starts = range(day_s + rng.randrange(12) * 3600, day_s + 86_400, 3600)
+        if step % 7 == 0:
+            slots = (
+                SlotEnergy(s - 43_200, rng.randrange(900), 0, Quality.MEASURED) for s in starts
+            )
+            forecaster.history.update(slots)
+        if step % 33 == 0:
+            forecaster.history.prune(2)
+        profile = StandardProfile(VIENNA, 1000 + step // 9 * 100)
+        expected = forecast_slots(forecaster.history, profile, starts)
+        assert forecaster.forecast_slots(profile, starts) == expected

@@ -15,7 +15,7 @@ from gridpact.core.codec import Name, sha256
 from gridpact.core.model import Phase, Role, Side
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.keys import position_key
-from gridpact.ledger.rules.timetable import DayPlan, list_plans
+from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, schedule_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.acceptance import (
     ACCEPTANCES_MAX,
@@ -131,8 +131,8 @@ def _offer(context: _Context, plan: DayPlan) -> Iterator[Request]:
 
 def _accept(context: _Context, plan: DayPlan) -> Iterator[Request]:
     """Accept the best offer not yet tried. One at a time, so that the demand is never exceeded."""
-    accepted = _list_accepted(context.view, context.member, plan)
-    if len(accepted) >= ACCEPTANCES_MAX or _is_pending(context.view, accepted):
+    accepted = _list_accepted(context.view, context.member, context.market.market, plan.day.start_s)
+    if len(accepted) >= ACCEPTANCES_MAX or _is_pending(context.view.phase, accepted):
         return
     tried = {(offer.seller, offer.offer_nonce) for offer in accepted}
     offers = [c for c in _list_candidates(context, plan) if (c.seller, c.nonce) not in tried]
@@ -172,7 +172,8 @@ def _draw_lot(plan: DayPlan, *members: str) -> int:
 
 
 def _find_common_band(context: _Context, plan: DayPlan) -> range:
-    bands = [price_band(context.slots[start_s].tariff) for start_s in plan.starts]
+    tariffs = {context.slots[start_s].tariff for start_s in plan.starts}
+    bands = [price_band(tariff) for tariff in tariffs]
     return range(max(band.start for band in bands), min(band.stop for band in bands))
 
 
@@ -182,6 +183,9 @@ def _list_uncontracted_wh(context: _Context, plan: DayPlan, side: Side) -> list[
     power = read_contract_range(context.view, context.view.genesis, context.member, side)
     uncontracted_wh = []
     for start_s, net_wh in context.forecast_net_wh(plan.starts).items():
+        if sign * net_wh <= 0:
+            uncontracted_wh.append(0)
+            continue
         contracted_wh = sum(deal.energy_wh for deal in _list_deals(context, start_s, side))
         # The last slot of a day on which the clocks change may have another length.
         length_s = end_of_slot_s(context.view, context.market, start_s) - start_s
@@ -197,20 +201,24 @@ def _list_deals(context: _Context, start_s: int, side: Side) -> list[Deal]:
     return [deal for deal in deals if deal.side == side]
 
 
-def _list_accepted(view: LedgerView, member: str, plan: DayPlan) -> list[AcceptedOffer]:
-    key = position_key(ACCEPTANCES, member, plan.market.market, plan.day.start_s)
-    return (view.get(key, AcceptedOffers) or AcceptedOffers([])).offers
+def _list_accepted(view: LedgerView, member: str, market: str, day_s: int) -> list[AcceptedOffer]:
+    key = position_key(ACCEPTANCES, member, market, day_s)
+    stored = view.get(key, AcceptedOffers)
+    return stored.offers if stored else []
 
 
-def _is_pending(view: LedgerView, accepted: list[AcceptedOffer]) -> bool:
-    return any(offer.phase == view.phase for offer in accepted)
+def _is_pending(phase: int, accepted: list[AcceptedOffer]) -> bool:
+    return any(offer.phase == phase for offer in accepted)
 
 
 def watch_acceptances(context: Context) -> Hashable:
     """Return a value that changes when the result of the member's acceptance is known."""
-    view, plans = context.view, list_plans(context.view, context.market)
-    by_day = (_list_accepted(view, context.party, plan) for plan in plans)
-    return tuple((len(offers), _is_pending(view, offers)) for offers in by_day if offers)
+    view, market, member, *_ = context
+    schedule = view.get(schedule_key(market.market), Schedule)
+    phase = view.phase
+    days = schedule.days if schedule else []
+    by_day = (_list_accepted(view, member, market.market, day.start_s) for day in days)
+    return tuple((len(offers), _is_pending(phase, offers)) for offers in by_day if offers)
 
 
 AGENT = MarketAgent(ContractInstructions, plan_contracts, polls=True, watch=watch_acceptances)

@@ -13,7 +13,6 @@ from gridpact.core.model import Agreement, MicrogridBid, Phase, SlotBid, SlotSta
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, WH_PER_KWH
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key, slot_key
-from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import (
     build_bid_transaction,
@@ -28,7 +27,7 @@ from gridpact.markets.microgrid.agents.measured_content import project_content_u
 from gridpact.markets.microgrid.bargaining import tariffs_of_window
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.markets.microgrid.settings import NO_STORAGE
-from gridpact.operations.agents.contract import AgentContext, MarketAgent
+from gridpact.operations.agents.contract import AgentContext, MarketAgent, count_slots
 from gridpact.operations.agents.dispatch import Action, Dispatch
 from gridpact.operations.agents.instructions import convert_cents
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProfile
@@ -145,7 +144,7 @@ def _track_content_uwh(context: _Context, storage: Storage, start_s: int) -> int
 
 
 def _watch_clearings(context: Context) -> Hashable:
-    return tuple(plan.day.count(Phase.CLEARED) for plan in list_plans(context.view, context.market))
+    return count_slots(context, Phase.CLEARED)
 
 
 def list_schedule(view: LedgerView, market: Market, member: str) -> Iterator[Dispatch]:

@@ -10,7 +10,6 @@ from msgspec import Meta
 from gridpact.core.model import Phase, Side
 from gridpact.core.units import MS_PER_S
 from gridpact.ledger.rules.keys import position_key
-from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.requests.agents.pricing import choose_offer_price
 from gridpact.markets.requests.rules import request_rules
@@ -19,11 +18,10 @@ from gridpact.markets.requests.terms import (
     KEY_PREFIXES,
     RequestBody,
     RequestPayload,
-    SlotRequest,
     SupplyCall,
     call_key,
 )
-from gridpact.operations.agents.contract import AgentContext, MarketAgent
+from gridpact.operations.agents.contract import AgentContext, MarketAgent, count_slots
 from gridpact.operations.agents.instructions import HomeInstructions
 from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
@@ -40,30 +38,33 @@ class RequestInstructions(HomeInstructions, frozen=True, kw_only=True):
 def plan_requests(context: AgentContext[RequestInstructions]) -> Iterator[Request]:
     """Request the forecast demand of each open slot, and offer the surplus where a call is open."""
     view, member, market = context.view, context.member, context.market.market
-    calls = {start_s: view.get(call_key(market, start_s), SupplyCall) for start_s in context.slots}
+    unordered = list(context.slots)
+    for prefix in KEY_PREFIXES.values():
+        unordered = [
+            start_s
+            for start_s in unordered
+            if view.value(position_key(prefix, member, market, start_s)) is None
+        ]
+    calls = {start_s: view.get(call_key(market, start_s), SupplyCall) for start_s in unordered}
     unordered = [
-        start_s
-        for start_s, slot in context.slots.items()
-        if (slot.phase is Phase.OPEN or calls[start_s] is not None)
-        and not any(
-            view.get(position_key(prefix, member, market, start_s), SlotRequest)
-            for prefix in KEY_PREFIXES.values()
-        )
+        s for s in unordered if calls[s] is not None or context.slots[s].phase is Phase.OPEN
     ]
     limits = StandingLimits.from_instructions(context.instructions)
     payer, now_ms = request_rules(context.market).fee_payer, context.now_s * MS_PER_S
     for start_s, net_wh in context.forecast_net_wh(unordered).items():
         call, tariff = calls[start_s], context.slots[start_s].tariff
+        if not (net_wh < 0 if call is None else net_wh > 0):
+            continue
         side = Side.OFFER if net_wh > 0 else Side.BID
         limit = limits.choose_price(side, tariff, payer)
         energy_wh = cap_wh(context, start_s, side, abs(net_wh))
         if limit is None or not energy_wh:
             continue
         body = RequestBody(market, start_s)
-        if call is None and net_wh < 0:
+        if call is None:
             payload = RequestPayload(energy_wh, limit, now_ms)
             yield Request(Kind.REQUEST, body, payload, "request energy")
-        elif call is not None and net_wh > 0:
+        else:
             factor, band = 1 + context.instructions.markup_percent / 100, band_of(tariff, payer)
             price = choose_offer_price(call.suggested_micro_per_kwh, factor, limit, band)
             payload = RequestPayload(energy_wh, price, now_ms)
@@ -72,7 +73,7 @@ def plan_requests(context: AgentContext[RequestInstructions]) -> Iterator[Reques
 
 def watch_gates(context: Context) -> Hashable:
     """Return a value that changes whenever a gate closes, which may open a call for offers."""
-    return tuple(plan.day.count(Phase.CLOSED) for plan in list_plans(context.view, context.market))
+    return count_slots(context, Phase.CLOSED)
 
 
 AGENT = MarketAgent(RequestInstructions, plan_requests, polls=True, watch=watch_gates)
