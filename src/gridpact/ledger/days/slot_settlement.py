@@ -10,6 +10,7 @@ import dataclasses
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from operator import attrgetter
 from typing import NamedTuple, TypeVar
 
@@ -99,6 +100,8 @@ class RealSettlement:
     """Whether members cannot choose their counterparties, so that certificates follow no trade."""
     list_pairs: Callable[[Draft, Market, int], Mapping[str, PairedSlot]] = lambda *_: {}
     """Returns what `confirm` reads from a slot's trades. Without it, corrections are pro rata."""
+    has_fixed_trades: bool = False
+    """Whether `confirm` reads only entries that are fixed at delivery, under all rules alike."""
 
     def extend(self, mechanism: Mechanism) -> Mechanism:
         """Return the mechanism with this settlement for all slots that have terms."""
@@ -146,25 +149,27 @@ class RealSettlement:
     def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
         """Issue credit notes for late readings or allocations, then archive the final slot."""
         self.on_readings(draft, market, start_s, slot)
-        day, after = self._settle_latest(draft, market, start_s, slot)
-        latest = latest_readings(draft, market, start_s)
+        day, latest, energies = self._read_latest(draft, market, start_s, slot)
         used = {
             owner: stored.settled or latest[owner]
             for owner, stored in readings_of(draft, market.market, start_s).items()
         }
-        energies = {}
+        billed = {}
         for owner in used:
             stored = draft.get(traded_key(owner, market.market, day.prices.day), TradedDay)
-            records = stored.slots if stored is not None else []
-            record = _find(records, start_s)
-            energies[owner] = NO_ENERGY if record is None else record.energy
+            if stored is not None and (record := _find(stored.slots, start_s)) is not None:
+                billed[owner] = record.energy
+        divide = partial(self._divide, draft, market, start_s, slot, day.prices)
         postings = SlotPostings(draft, slot.tariff)
-        if used != latest or any(own.energy != energies[o] for o, own in after.records.items()):
-            before = self._divide(draft, market, start_s, slot, day.prices, used, energies)
+        if used != latest or billed != energies:
+            before = divide(used, {owner: billed.get(owner, NO_ENERGY) for owner in used})
+            after = divide(latest, energies)
             for owner, lines in after.lines.items():
                 postings.replace(owner, before.lines[owner], lines)
-        postings.close()
-        _store(draft, market.market, start_s, day, after)
+            postings.close()
+            _store(draft, market.market, start_s, day, after)
+        elif not (billed and self.has_fixed_trades):
+            _store(draft, market.market, start_s, day, divide(latest, energies))
         self._store_pairs(draft, market, start_s, day.prices.day)
         return archive_slot(draft, market, start_s, slot, postings, self.positions.archived)
 
@@ -200,6 +205,12 @@ class RealSettlement:
     def _settle_latest(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState
     ) -> tuple[DayReadings, _Settlement]:
+        day, readings, energies = self._read_latest(draft, market, start_s, slot)
+        return day, self._divide(draft, market, start_s, slot, day.prices, readings, energies)
+
+    def _read_latest(
+        self, draft: Draft, market: Market, start_s: int, slot: SlotState
+    ) -> tuple[DayReadings, Readings, dict[str, BillableEnergy]]:
         prices = _read_prices(draft, market, start_s, slot, self.get_payer(market))
         day = DayReadings.read(draft, market.market, prices)
         seconds = range(start_s, end_of_slot_s(draft, market, start_s))
@@ -210,7 +221,7 @@ class RealSettlement:
             by_device = int(all(reading.sender == reading.meter for reading in own))
             metered = BillableEnergy(import_wh, export_wh, 0, 0, estimated, by_device)
             energies[owner] = day.limit(owner, seconds, metered)
-        return day, self._divide(draft, market, start_s, slot, prices, readings, energies)
+        return day, readings, energies
 
     def _divide(
         self,

@@ -96,6 +96,7 @@ _REAL = RealSettlement(
     lambda market: book_rules(market).fee_payer,
     is_anonymous=True,
     list_pairs=list_pairs,
+    has_fixed_trades=True,
 )
 """Settlement outside simulations: always by meter, as members pay their suppliers themselves."""
 
