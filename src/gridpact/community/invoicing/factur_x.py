@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from decimal import Decimal
+from functools import cache
+from importlib.resources import files
+from threading import Lock
 from typing import Any
 
 from gridpact.community.invoicing.labels import (
@@ -28,11 +31,14 @@ TYPES = {
 TRANSFER, SEPA_TRANSFER, DIRECT_DEBIT = "30", "58", "59"
 REASON, PAYMENT_INFORMATION = "ACD", "PMT"
 """The subject codes of notes (UNTDID 4451)."""
+_VALIDATING = Lock()
+"""Guards the schema, which has one error log for all threads."""
 
 
 def write_xml(document: Document) -> bytes:
     """Return the Factur-X XML (profile EN 16931) of a validated and numbered document."""
     from facturx import generate_xml
+    from lxml import etree
 
     # Only untaxed lines may have an exemption reason (BR-S-10), so a special rate's becomes a note.
     rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
@@ -97,9 +103,25 @@ def write_xml(document: Document) -> bytes:
         means = SEPA_TRANSFER if document.uses_sepa else TRANSFER
         parts |= {"BT-81": means, "BT-84": payee.iban}
         parts |= {"BT-85": payee.name, "BT-86": payee.bic}
+    schema = _load_schema()
     # The library's Schematron check needs a network service, so only the tests check those rules.
-    xml: bytes = generate_xml(parts, level="en16931", check_schematron=False)
+    xml: bytes = generate_xml(
+        parts, level="en16931", check_xsd=schema is None, check_schematron=False
+    )
+    if schema is not None:
+        with _VALIDATING:
+            schema.assertValid(etree.fromstring(xml))
     return xml
+
+
+@cache
+def _load_schema() -> Any:
+    """Parse the XML schema once; the library would do so for each document."""
+    from lxml import etree
+
+    path = files("facturx") / "xsd_and_schematron/facturx-en16931/Factur-X_EN16931.xsd"
+    # If a later version of the library moves the file, its own check takes over.
+    return etree.XMLSchema(file=str(path)) if path.is_file() else None
 
 
 def _party(party: Party, document: Document) -> dict[str, Any]:
