@@ -14,8 +14,9 @@ LAYERS = (
     "tariffs settings_errors settings_template",
     "settings targets",
     # records
+    "ledger_disk",
     "ledger_state",
-    "ledger_cache database witness_rules",
+    "ledger_trial ledger_cache database witness_rules",
     "office",
     "clock creation ledger_days restore mail_server",
     # rules

@@ -1,26 +1,35 @@
-"""The decoded state of a community's ledger, which a program keeps between reads and writes."""
+"""The state of a community's ledger, which a program keeps between reads and writes."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import chain
 from threading import Lock
 from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.ledger_disk import LOADED_ARCHIVE, MEMBER_DAYS, MEMBER_SLOTS, DiskEntries
 from gridpact.community.ledger_state import Block, LedgerState
 from gridpact.ledger.app.day_kinds import DAY_KINDS
-from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.archive.types import SLOT_NAMESPACES, TRADING_DAY_NAMESPACES
 from gridpact.ledger.kernel.archive import ARCHIVE
 from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.kernel.proofs import ProofFile
 from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.markets.sharing.days.handlers import DAY_KINDS as SETTLEMENT_KINDS
 from gridpact.node.client.submission import has_node, runs_by_itself, send
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger, ResidentState
+from gridpact.node.storage.state_ranges import (
+    decode_rows,
+    stream_archived,
+    stream_archived_period_bills,
+    stream_live_except,
+)
 from gridpact.node.storage.store import DATABASE
 from gridpact.node.verification.prover import prove_states
 
@@ -36,6 +45,8 @@ if TYPE_CHECKING:
 _OFFICE_KINDS = frozenset((*DAY_KINDS, *SETTLEMENT_KINDS, Kind.MARKET_TERMS, Kind.CLOSE_ACCOUNT))
 _OFFICE_NAMESPACES = frozenset(("energy", "marks", "member-day"))
 """Only `_OFFICE_KINDS` change these namespaces, which hold most of a community's state."""
+_ENCODED = MEMBER_DAYS.union(SLOT_NAMESPACES, TRADING_DAY_NAMESPACES) - {"bill", "credit"}
+"""Large namespaces, whose entries are decoded on each use. Every balance needs the bills."""
 _CLOCK_STEP_NS = 2 * 10**9
 """The resolution of modification times on the coarsest file systems."""
 _read_envelope = msgspec.msgpack.Decoder(Envelope).decode
@@ -91,6 +102,7 @@ class LedgerCache:
         self._with_archive = with_archive
         self._state = LedgerState({})
         self._archive: dict[str, Entry] = {}
+        self._last_archived_day = ""
         self._archive_version: object = None
         self._resident = ResidentState()
         self._is_writing = False
@@ -108,7 +120,8 @@ class LedgerCache:
             block, old = read_block(store), self._state
             if block != old.block and not self._is_writing:
                 entries = self._read_archive(store) | self._read_live(store)
-                self._state = LedgerState(entries, old, block)
+                disk = DiskEntries.survey(store, self._last_archived_day)
+                self._state = LedgerState(entries, old, block, disk)
             return self._state
 
     def write(
@@ -146,7 +159,7 @@ class LedgerCache:
     @contextmanager
     def _use_resident(self) -> Iterator[ResidentState]:
         with self._using_resident:
-            self._resident.known = self._state
+            self._resident.known = self._state.loaded
             try:
                 yield self._resident
             finally:
@@ -154,16 +167,13 @@ class LedgerCache:
 
     def _read_live(self, store: LedgerStore) -> dict[str, Entry]:
         old, application = self._state, self._resident.application
-        if application is not None and (application.height, application.last_hash) == store.tip():
-            return application.state.entries
-        self._resident.application = None
-        if has_office_claims(old) or not has_only_trading_since(store, old.block):
-            return dict(store.entries(old, _OFFICE_NAMESPACES))
-        entries = {
-            key: entry for name in _OFFICE_NAMESPACES for key, entry in old.list_entries(name)
-        }
-        for namespace in LEAVES.keys() - _OFFICE_NAMESPACES:
-            entries.update(store.read_entries(old, namespace))
+        if application is not None and (application.height, application.last_hash) != store.tip():
+            self._resident.application = None
+        has_only_trades = not has_office_claims(old) and has_only_trading_since(store, old.block)
+        unchanged = _OFFICE_NAMESPACES if has_only_trades else ()
+        entries = dict(chain.from_iterable(map(old.list_loaded, unchanged)))
+        rows = stream_live_except(store, MEMBER_SLOTS.union(unchanged))
+        entries.update(decode_rows(store, rows, old.loaded, _ENCODED))
         return entries
 
     def _read_archive(self, store: LedgerStore) -> dict[str, Entry]:
@@ -171,6 +181,10 @@ class LedgerCache:
         roots: Mapping[str, bytes] = dict(store.public_rows(f"{ARCHIVE}/", f"{ARCHIVE}0"))
         version = store.genesis, roots, store.keys_with_prefix("closure/")
         if self._with_archive and version != self._archive_version:
-            self._archive = dict(store.archived_entries(self._state))
+            parts = [stream_archived(store, f"{name}/") for name in LOADED_ARCHIVE]
+            rows = chain(*parts, stream_archived_period_bills(store))
+            self._archive = dict(decode_rows(store, rows, self._state.loaded))
+            days = (parse_last_part(key) for key in self._archive if key.startswith("day/"))
+            self._last_archived_day = max(days, default="")
             self._archive_version = version
         return self._archive

@@ -1,13 +1,14 @@
-"""The decoded state of a community's ledger after one block, with typed and indexed reads."""
+"""The state of a community's ledger after one block, with typed and indexed reads."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import date
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from gridpact.community.ledger_disk import MEMBER_DAYS, DiskEntries
 from gridpact.core.model import Bill, CreditNote
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.days.types import CommunityDay, DayEnergy, Issued, MemberDay, Membership
@@ -18,7 +19,6 @@ from gridpact.ledger.kernel.key_parts import (
     parse_last_part,
     parse_namespace,
 )
-from gridpact.ledger.kernel.memory_state import PlainState
 from gridpact.ledger.kernel.state import owner_of
 from gridpact.operations.view import EntriesView
 
@@ -29,19 +29,7 @@ if TYPE_CHECKING:
 Block = tuple[int, bytes | None]
 """Height and record of a ledger's last block."""
 Result = TypeVar("Result")
-_DAILY = frozenset(
-    (
-        "energy",
-        "marks",
-        "member-day",
-        "traded-day",
-        "fulfilment",
-        "goods-day",
-        "day",
-        "day-prices",
-        "paired-day",
-    )
-)
+_DAILY = MEMBER_DAYS | {"day", "day-prices"}
 """Namespaces whose keys end with a day. They hold most of the state, and are indexed by day."""
 
 
@@ -54,33 +42,42 @@ class _Group(dict[str, Entry]):
         """Values that were derived from these entries."""
 
 
-class LedgerState(dict[str, Entry]):
-    """Live and archived entries by key. A state is never changed after its creation."""
+class LedgerState(Mapping[str, Entry]):
+    """Live and archived entries by key. A state is never changed after its creation.
+
+    Lookups, scans and iteration also reach the entries on disk; see `DiskEntries`.
+    """
 
     def __init__(
         self,
-        entries: Mapping[str, Entry],
+        entries: dict[str, Entry],
         previous: LedgerState | None = None,
         block: Block = (-1, None),
+        disk: DiskEntries | None = None,
     ) -> None:
         """Index entries.
 
         Args:
             previous: a similar state. Only the entries that differ from it are indexed again.
             block: the block that led to this state. A simulated state has none.
+            disk: the remaining entries.
         """
-        super().__init__(entries)
+        self.loaded: Mapping[str, Entry] = entries
+        """The entries in memory."""
+        self._disk = disk or DiskEntries()
+        self._deleted: frozenset[str] = frozenset()
+        """Keys that a simulated state lacks, although they may be on disk."""
         self.block = block
         self.results: dict[str, Any] = {}
         """Values that callers have derived from exactly this state, and want to use again."""
-        old: Mapping[str, Entry] = previous or {}
+        old: Mapping[str, Entry] = previous.loaded if previous else {}
         self._groups: dict[str, dict[str, _Group]] = {
             name: dict(groups)
             for name, groups in (previous._groups if previous else {}).items()  # noqa: SLF001
         }
-        changed = [key for key, entry in self.items() if old.get(key) is not entry]
-        if len(self) - sum(key not in old for key in changed) < len(old):  # Keys were removed.
-            changed += old.keys() - self.keys()
+        changed = [key for key, entry in entries.items() if old.get(key) is not entry]
+        if len(entries) - sum(key not in old for key in changed) < len(old):  # Keys were removed.
+            changed += old.keys() - entries.keys()
         copied = set()
         for key in changed:
             namespace = parse_namespace(key)
@@ -89,24 +86,68 @@ class LedgerState(dict[str, Entry]):
             if (namespace, day) not in copied:
                 copied.add((namespace, day))
                 groups[day] = _Group(groups.get(day, {}))
-            if key in self:
-                groups[day][key] = self[key]
+            if key in entries:
+                groups[day][key] = entries[key]
             else:
                 del groups[day][key]
 
+    def get(self, key: str) -> Entry | None:  # type: ignore[override]
+        """Return the entry under a key, or None."""
+        entry = self.loaded.get(key)
+        return self._disk.find(key) if entry is None and key not in self._deleted else entry
+
+    def __getitem__(self, key: str) -> Entry:
+        if (entry := self.get(key)) is None:
+            raise KeyError(key)
+        return entry
+
+    def __contains__(self, key: object) -> bool:
+        return isinstance(key, str) and self.get(key) is not None
+
+    def __iter__(self) -> Iterator[str]:
+        return (key for key, _ in self.scan(""))
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
+
+    def __bool__(self) -> bool:
+        return bool(self.loaded)  # Otherwise a truth test would count the entries on disk.
+
+    def with_changes(self, changes: Mapping[str, Entry | None]) -> LedgerState:
+        """Return a simulated state in which entries are set, or deleted if they are None."""
+        entries = {key: entry for key, entry in {**self.loaded, **changes}.items() if entry}
+        state = LedgerState(entries, self, disk=self._disk)
+        state._deleted = self._deleted.union(key for key, entry in changes.items() if not entry)
+        return state
+
+    def scan(self, prefix: str) -> Iterator[tuple[str, Entry]]:
+        """Yield the keys that start with a prefix and their entries, in any order."""
+        loaded = self.list_loaded(parse_namespace(prefix)) if "/" in prefix else self.loaded.items()
+        yield from (item for item in loaded if item[0].startswith(prefix))
+        yield from self._scan_disk(prefix)
+
+    def _scan_disk(self, prefix: str) -> Iterator[tuple[str, Entry]]:
+        for key, entry in self._disk.scan(prefix):
+            if key not in self.loaded and key not in self._deleted:
+                yield key, entry
+
     def list_entries(self, namespace: str) -> Iterator[tuple[str, Entry]]:
         """Yield the keys and entries of a namespace."""
+        yield from self.list_loaded(namespace)
+        yield from self._scan_disk(f"{namespace}/")
+
+    def list_loaded(self, namespace: str) -> Iterator[tuple[str, Entry]]:
+        """Yield the keys and entries of a namespace, without those on disk."""
         for group in self._groups.get(namespace, {}).values():
             yield from group.items()
 
     def select(self, namespace: str, wire_type: type[WireType]) -> dict[str, WireType]:
         """Return the values of a namespace by key, sorted by key."""
-        entries = sorted(self.list_entries(namespace), key=lambda item: item[0])
-        return {key: entry.value for key, entry in entries if isinstance(entry.value, wire_type)}
+        return _select_values(self.list_entries(namespace), wire_type)
 
     def count(self, namespace: str) -> int:
         """Return the number of entries in a namespace."""
-        return sum(map(len, self._groups.get(namespace, {}).values()))
+        return sum(1 for _ in self.list_entries(namespace))
 
     def list_days(self, *namespaces: str) -> list[date]:
         """Return the days that have an entry in any of these namespaces, in order."""
@@ -129,12 +170,12 @@ class LedgerState(dict[str, Entry]):
 
     @property
     def bills(self) -> dict[BillKey, Bill]:
-        """The members' bills, sorted by member and name."""
+        """The members' bills, sorted by member and name, without those of archived days."""
         return self._index_bills("bill", Bill)
 
     @property
     def credit_notes(self) -> dict[BillKey, CreditNote]:
-        """The corrections of a market's daily bills."""
+        """The corrections of a market's daily bills, without those of archived days."""
         return self._index_bills("credit", CreditNote)
 
     @property
@@ -165,25 +206,17 @@ class LedgerState(dict[str, Entry]):
         )
         return not read.items() <= settled.items()
 
-    def copy_for_simulation(self) -> PlainState:
-        """Return a state on which transactions can be tried with the ledger's own rules."""
-        state = PlainState(LEAVES.values())
-        state.entries.update(self)
-        for namespace, groups in self._groups.items():
-            if LEAVES[namespace].group is not None:
-                for day, group in groups.items():
-                    names = self._derive(namespace, day, "indexes", _list_index_names)
-                    if len(names) == 1:
-                        # This is much faster than `put`. Each entry counts as "is listed".
-                        state.apply({}, dict.fromkeys(names, cast("dict[str, bool]", group)))
-                    else:
-                        for key, entry in group.items():
-                            state.put(key, entry)
-        return state
+    def list_group(self, name: str) -> list[str]:
+        """Return the keys in one of the indexes that the ledger's rules use; see `State.group`."""
+        namespace = parse_namespace(name)
+        if namespace in self._disk.live:
+            return _index_keys(key for key, _ in self.list_entries(namespace)).get(name, [])
+        day = parse_last_part(name) if namespace in _DAILY else ""
+        return self._derive(namespace, day, "indexes", _index_keys).get(name, [])
 
     def _index_bills(self, namespace: str, wire_type: type[WireType]) -> dict[BillKey, WireType]:
-        def index(_: _Group) -> dict[BillKey, WireType]:
-            values = self.select(namespace, wire_type)
+        def index(group: _Group) -> dict[BillKey, WireType]:
+            values = _select_values(group.items(), wire_type)
             return {parse_bill_key(key): value for key, value in values.items()}
 
         return self._derive(namespace, "", "bills", index)
@@ -208,9 +241,20 @@ def _list_versions(group: _Group) -> dict[str, int]:
     }
 
 
-def _list_index_names(group: _Group) -> set[str]:
-    """Return the names of the indexes in which the ledger's rules look for a group's keys."""
-    return {name(key) for key in group if (name := LEAVES[parse_namespace(key)].group)}
+def _select_values(
+    entries: Iterable[tuple[str, Entry]], wire_type: type[WireType]
+) -> dict[str, WireType]:
+    values = ((key, entry.value) for key, entry in sorted(entries, key=lambda item: item[0]))
+    return {key: value for key, value in values if isinstance(value, wire_type)}
+
+
+def _index_keys(keys: Iterable[str]) -> dict[str, list[str]]:
+    """Sort keys into the indexes in which the ledger's rules look for them."""
+    indexes: dict[str, list[str]] = {}
+    for key in keys:
+        if name_index := LEAVES[parse_namespace(key)].group:
+            indexes.setdefault(name_index(key), []).append(key)
+    return indexes
 
 
 class IndexedView(EntriesView):
@@ -222,7 +266,8 @@ class IndexedView(EntriesView):
 
     def keys(self, prefix: str) -> list[str]:
         """Return the keys that start with a prefix, sorted."""
-        if "/" not in prefix:
-            return super().keys(prefix)
-        entries = self._state.list_entries(parse_namespace(prefix))
-        return sorted(key for key, _ in entries if key.startswith(prefix))
+        return sorted(key for key, _ in self._state.scan(prefix))
+
+    def scan(self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
+        """Return the values whose keys start with a prefix, sorted by key."""
+        return _select_values(self._state.scan(prefix), wire_type)

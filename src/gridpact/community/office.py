@@ -232,10 +232,10 @@ class Office:
         office._check_calendar()  # noqa: SLF001
         return office
 
-    def with_entries(self, entries: Mapping[str, Entry]) -> Office:
-        """Return a copy for planning, whose ledger seems to have other entries."""
+    def with_changes(self, changes: Mapping[str, Entry | None]) -> Office:
+        """Return a copy for planning, whose ledger seems to have other entries; None deletes."""
         office = copy(self)
-        office._entries = LedgerState(entries, self._entries)  # noqa: SLF001 - a copy of this class
+        office._entries = self.entries.with_changes(changes)  # noqa: SLF001 - a copy of this class
         return office
 
     def with_tariffs(self, tariffs: Mapping[str, TariffSteps]) -> Office:
@@ -379,7 +379,8 @@ class Office:
     def value(self, key: str, wire_type: type[WireType]) -> WireType | None:
         """Return the value of a ledger entry, or None if it is absent or has another type."""
         entry = self.entries.get(key)
-        return entry.value if entry is not None and isinstance(entry.value, wire_type) else None
+        value = None if entry is None else entry.value
+        return value if isinstance(value, wire_type) else None
 
     def write(
         self,

@@ -172,7 +172,7 @@ def approve_key(home: Path, member_id: str, public_key: bytes) -> None:
         text = "is not the folder of a partner validator; the office cannot approve its own request"
         raise InputError([Problem(str(home), text)])
     with read_ledger(home / LEDGER) as view:
-        author = open_duty_author(home, dict(view.store.entries()))
+        author = open_duty_author(home, dict(view.store.read_entries(only="party")))
         requests = key_requests(view, member_id, MARKET)
     if not any(request.public_key == public_key for request in requests):
         text = (

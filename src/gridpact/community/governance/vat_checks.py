@@ -41,7 +41,7 @@ def project_vat_declaration(office: Office) -> Office:
     if not _may_declare(office):
         return office
     entry = Entry(build_vat_table(office.settings), b"", 0, b"")
-    return office.with_entries({**office.entries, AGREED_VAT: entry})
+    return office.with_changes({AGREED_VAT: entry})
 
 
 def check_vat(office: Office, period: str = "") -> list[Finding]:

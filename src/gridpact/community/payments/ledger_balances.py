@@ -300,10 +300,11 @@ def _list_posted_bills(office: Office) -> Iterator[tuple[str, str, int]]:
         # Slots post to daily bills, and billing a day copies those onto the period's.
         if day_key(MARKET, name) not in office.entries:
             yield member, key.period, bill.total_nano
-        elif issued := office.entries.issued.get(key):  # not by the office
-            yield member, key.period, sum(charge.amount_nano for charge in issued.charges)
         if has_sellers and (seller := parse_seller(name)) and account_key(member) in office.entries:
             yield seller, key.period, -bill.total_nano
+    for key, issued in office.entries.issued.items():
+        if day_key(MARKET, key.name) in office.entries:  # The office closes no daily bill.
+            yield key.member, key.period, sum(charge.amount_nano for charge in issued.charges)
     # The bills of an erased buyer are gone, but its sellers keep what they were credited.
     for period, buyer, document in issued_documents(office):
         if document.organiser and account_key(buyer) not in office.entries:

@@ -9,6 +9,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import build_stop
+from gridpact.community.ledger_trial import TrialState
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.timeline import get_tariffs
@@ -28,7 +29,6 @@ from gridpact.ledger.days.types import (
     marks_key,
     split_marks,
 )
-from gridpact.ledger.kernel.memory_state import PlainState
 from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.witness import WITNESS
 
@@ -109,15 +109,15 @@ def describe_waiting_days(waiting: Mapping[date, list[str]]) -> Iterator[Message
         )
 
 
-def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[date]]:
+def simulate(office: Office, tasks: Iterable[Task]) -> tuple[TrialState, set[date]]:
     """Apply transactions to a copy of the state.
 
     Return that copy, and the days whose settlement changes or is rejected. The copy has no witness,
     so it shows the amounts that follow once the readings are confirmed.
     """
     rules = rules_of(office.genesis)
-    state = office.entries.copy_for_simulation()
-    state.entries.pop(WITNESS, None)
+    state = TrialState(office.entries)
+    state.changes[WITNESS] = None
     changed_days = set()
     for task in tasks:
         body, draft, verdict = task.body, state.draft(0), Verdict.ACCEPTED

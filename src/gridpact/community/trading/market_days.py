@@ -11,6 +11,7 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.database.ledger_bills import choose_open_name
 from gridpact.community.ledger_days import settled_day, unsettled_days
+from gridpact.community.ledger_trial import TrialState
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
@@ -115,7 +116,7 @@ def project_billing(
     lines: dict[str, list[BillLine]] = defaultdict(list)
     if not tasks:
         return office, lines
-    state, rules = office.entries.copy_for_simulation(), rules_of(office.genesis)
+    state, rules = TrialState(office.entries), rules_of(office.genesis)
     for task in tasks:
         draft = state.draft(0)
         if effect := rules.kinds[task.kind].effect:  # It rejects a day that waits for the witness.
@@ -123,7 +124,7 @@ def project_billing(
         for key, values in draft.records:
             lines[key] += cast("Sequence[BillLine]", values)
         draft.commit()
-    return office.with_entries(state.entries), lines
+    return office.with_changes(state.changes), lines
 
 
 def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]:

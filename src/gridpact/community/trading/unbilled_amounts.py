@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, cast
 
+from gridpact.community.ledger_trial import TrialState
 from gridpact.community.office import MARKET
 from gridpact.ledger.billing.day_bills import sum_late_premiums_nano
 from gridpact.ledger.billing.lines import sum_unbilled_goods_nano
@@ -34,7 +35,7 @@ def _compute_sums(office: Office) -> Counter[str]:
         billed = office.value(member_day_key(member, MARKET, day), MemberDay)
         sums[member] += sum_unbilled_goods_nano(goods, billed.lines if billed else ())
     if office.entries.count(PREMIUM):
-        draft = office.entries.copy_for_simulation().draft(0)
+        draft = TrialState(office.entries).draft(0)
         for open_day in office.open_days():
             sums.update(sum_late_premiums_nano(draft, office.market, open_day.isoformat()))
     return sums

@@ -100,11 +100,14 @@ def list_obstacles(office: Office, person: Person, today: date | None = None) ->
     """
     view = office.view
     yield from get_mode(office).list_erasure_obstacles(person)
-    slots = view.scan("slot/", SlotState).values()
+    # The slots on disk are archived, and so final.
+    slots = (entry.value for _, entry in office.entries.list_loaded("slot"))
     if open_days := [
         slot.tariff.billing_day
         for slot in slots
-        if slot.phase < Phase.FINAL and active_meters(view, person.id, slot)
+        if isinstance(slot, SlotState)
+        and slot.phase < Phase.FINAL
+        and active_meters(view, person.id, slot)
     ]:
         yield Message(
             "The member takes part on {day}, which is not final yet. End the membership, "

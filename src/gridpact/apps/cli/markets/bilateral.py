@@ -190,7 +190,8 @@ def offers(
     zone = zone_from(time_zone)
     with open_ledger(ledger) as store:
         currency = store.genesis.currency
-        rows = open_offers((key, entry.value) for key, entry in store.entries())
+        entries = store.read_entries(only="contract-offers")
+        rows = open_offers((key, entry.value) for key, entry in entries)
     if as_json:
         print_json({"currency": currency, "offers": [offer._asdict() for offer in rows]})
     elif rows:

@@ -21,10 +21,13 @@ def schedule(
     Example: `gridpact community schedule sonnfeld "Ada Moser"`
     """
     from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.office import LEDGER
     from gridpact.operations.agents.contract import list_schedule, require_schedule
+    from gridpact.operations.view import read_ledger
 
     office = open_office(folder, None)
     require_schedule(office.market.mechanism)
     person = person_named(read_people(folder), member, "MEMBER")
-    entries = list_schedule(office.view, person.id, office.now_s())
+    with read_ledger(folder / LEDGER) as view:
+        entries = list_schedule(view, person.id, office.now_s())
     print_schedule(entries, office.settings.zone, as_json=as_json)

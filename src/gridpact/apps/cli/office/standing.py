@@ -38,13 +38,16 @@ def standing(
     Example: `gridpact community standing sonnfeld "Sun GmbH"`
     """
     from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.office import LEDGER
     from gridpact.community.views.standing import read_standing
+    from gridpact.operations.view import read_ledger
 
     office, people = open_office(folder), read_people(folder)
     chosen = _choose_period(office, period)
     names = {person.id: person.member.name for person in people if not person.is_forgotten}
     members = [person_named(people, member, "MEMBER").id] if member else names
-    standings = [read_standing(office.view, own, chosen.days if chosen else []) for own in members]
+    with read_ledger(folder / LEDGER) as view:
+        standings = [read_standing(view, own, chosen.days if chosen else []) for own in members]
     if as_json:
         print_json(
             {

@@ -357,15 +357,13 @@ def _describe_correction(store: LedgerStore, proof: ProofFile, output: Path) -> 
     from gridpact.apps.cli.proofs.statement_text import credit_command, due_text
     from gridpact.core.model import CreditNote
     from gridpact.ledger.rules.keys import credit_key
+    from gridpact.operations.view import StoreView
 
     if proof.state is None or not proof.state.key.startswith("bill/"):
         return ""
     participant, day = owner_of(proof.state.key), parse_last_part(proof.state.key)
-    wanted = credit_key(participant, day)
-    note = next(
-        (entry.value for key, entry in store.read_entries(only="credit") if key == wanted), None
-    )
-    if not isinstance(note, CreditNote):
+    note = StoreView(store).get(credit_key(participant, day), CreditNote)
+    if note is None:
         return ""
     due = due_text(note.billed_nano + note.change.total_nano, store.genesis.currency)
     other = output.with_name(f"{output.stem}-corrected{output.suffix}")

@@ -81,9 +81,9 @@ def _select_entries(
     """
     kinds = ("allowance-statement", "allowances") if member else ("allowance-cycle",)
     matches = []
-    for key, entry in store.entries():
-        kind, *names = key.split("/")
-        if kind not in kinds or (member and names.pop(0) != member):
+    for key, entry in (item for kind in kinds for item in store.read_entries(only=kind)):
+        _, *names = key.split("/")
+        if member and names.pop(0) != member:
             continue
         number = int(names[1]) if len(names) > 1 else NOW
         if scheme in ("", names[0]) and cycle in (0, number):

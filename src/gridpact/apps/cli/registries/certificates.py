@@ -74,8 +74,12 @@ def show(
     from gridpact.ledger.kernel import owner_of
 
     zone = zone_from(time_zone) if time_zone else UTC
-    with open_ledger(ledger) as store:
-        entries = [(key, entry.value) for key, entry in store.read_entries()]
+    with open_ledger(ledger) as store, store.one_moment():
+        entries = [
+            (key, entry.value)
+            for name in ("zone", "zone-day", "use")
+            for key, entry in store.read_entries(only=name)
+        ]
     unit_wh = {
         key.split("/")[2]: value.scheme.certificate_wh
         for key, value in entries
@@ -372,16 +376,21 @@ def _deficit_wh(draft: Draft) -> int:
 
 def _load_state(ledger: Path) -> tuple[Rules, Draft]:
     """Return the rules and the state of a ledger."""
-    with open_ledger(ledger) as store:
+    with open_ledger(ledger) as store, store.one_moment():
         return _read_state(store)
 
 
 def _read_state(store: LedgerStore, *, with_archive: bool = False) -> tuple[Rules, Draft]:
+    from gridpact.community.ledger_disk import MEMBER_SLOTS
     from gridpact.ledger.app.transaction_types import LEAVES, rules_of
     from gridpact.ledger.kernel import Draft, State
+    from gridpact.node.storage.state_ranges import decode_rows, stream_archived, stream_live_except
 
+    rows = list(stream_live_except(store, MEMBER_SLOTS))
+    for name in ("certificates", "final-slots", "use") if with_archive else ():
+        rows += stream_archived(store, f"{name}/")
     state = State(LEAVES.values())
-    for key, entry in store.read_entries() if with_archive else store.entries():
+    for key, entry in decode_rows(store, rows, {}):
         state.put(key, entry)
     return rules_of(store.genesis), Draft(state, 0)
 
@@ -393,7 +402,7 @@ def _list_certificates(ledger: Path, participant: str | None) -> list[Certificat
     from gridpact.ledger.certificates.export_rows import rows_of
     from gridpact.ledger.kernel import owner_of
 
-    with open_ledger(ledger) as store:
+    with open_ledger(ledger) as store, store.one_moment():
         rules, draft = _read_state(store, with_archive=True)
         state = draft.state
         owners = [owner_of(key) for key in state.group("account")]

@@ -71,6 +71,7 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         command = node_command(folder, office.genesis)
         text = f"this rehearsal has a stepped clock; advance it with `{command}`"
         raise InputError([Problem(str(folder), text)])
+    del office  # Its entries would stay in memory for as long as the node runs.
     log_as_json()
     key = failure = None
     try:
@@ -131,6 +132,7 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
         raise InputError([Problem(str(folder), text)])
     _check_no_node_runs(folder)
     service = build_service(folder, open_key(office, passphrase_file))
+    del office  # The engine loads a state of its own.
     with read_ledger(folder / LEDGER) as view:
         before_s = read_market_time_s(view)
         terms = get_terms(view, view.genesis.markets[0].market, before_s)

@@ -17,6 +17,7 @@ from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import read_list, write_list
+from gridpact.community.ledger_cache import LedgerCache
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
@@ -61,7 +62,7 @@ def rebuild_period(folder: Path, period: str, issue_date: date) -> Path:
         # The folder itself cannot be read, since its payments refer to the lost documents.
         ignore = shutil.ignore_patterns(LEDGER, DOCUMENTS, PAYMENTS, "*.sqlite*")
         copy = shutil.copytree(folder, Path(scratch, "office"), ignore=ignore)
-        office = Office(copy, settings).with_entries(dict(store.entries()))
+        office = Office(copy, settings, _entries=LedgerCache().read(store))
         office.genesis = store.genesis
         if not last_day < issue_date <= clock.today(office):
             text = Message("{day} is not between the end of the period and today.", day=issue_date)

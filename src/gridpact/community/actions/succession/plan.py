@@ -79,7 +79,7 @@ def plan_move(office: Office, destination: Destination, files: Path) -> Plan:
     require_movable(office)
     founding = _inherit_choices(office, destination.founding)
     with office.ledger() as store:
-        live = dict(store.entries())
+        live = dict(store.entries(office.entries.loaded, LEAVES))
     keys, obstacles = select_entries(
         office.genesis, live, LEAVES, keeps_market=destination.keeps_market
     )
@@ -100,9 +100,7 @@ def plan_move(office: Office, destination: Destination, files: Path) -> Plan:
     sharing_key = int(get_sharing_key(office.genesis, office.market))
     genesis = replace(genesis, succession=Succession(office.genesis_hash, parts.root, sharing_key))
     # The members must fit the new market, which is known only by planning their connections.
-    left = live.keys() - keys
-    carried = {key: entry for key, entry in office.entries.items() if key not in left}
-    successor = office.with_entries(carried)
+    successor = office.with_changes(dict.fromkeys(live.keys() - keys))
     successor.genesis = replace(genesis, network="")
     plan_refresh(successor.with_settings(parse_settings(text, office.folder)))
     return Plan(genesis, text, parts)
@@ -166,7 +164,7 @@ def _check_market(office: Office, founding: Founding) -> Iterator[Problem]:
         text = f"{last_day} is already settled; choose {last_day + _DAY} or a later day"
         yield Problem("--start", text)
     minutes = office.market.slot_length_s // 60
-    if founding.slot_minutes != minutes and office.entries.count("slot"):
+    if founding.slot_minutes != minutes and any(office.entries.list_entries("slot")):
         text = f"the days that were traded have slots of {minutes} minutes; keep that length"
         yield Problem("--slot-minutes", text)
     for terms in office.terms.terms[1:]:

@@ -57,7 +57,7 @@ def rename_points(
     Raises:
         InputError: a day cannot be settled again, so its results would keep the numbers.
     """
-    plain_ids = {name for _, name in _list_point_ids(office.entries)}
+    plain_ids = {name for _, name in _list_point_ids(office.entries.loaded)}
     pseudonyms = Pseudonyms.create(plain_ids)
     tasks = [*_plan_terms(office, pseudonyms), *_plan_readings(office, pseudonyms)]
     tasks += _plan_days(office)
@@ -66,7 +66,7 @@ def rename_points(
         written = [TransactionRequest(author, *task[:3]) for task in tasks[first : first + AT_ONCE]]
         send(copy, [*written, TransactionRequest(author, Kind.BARRIER, Barrier(barrier), None)])
     with read_ledger(copy) as view:
-        live = dict(view.store.entries())
+        live = dict(view.store.entries(office.entries.loaded, LEAVES))
         # This also finds what any rejected transaction has left.
         if left := sorted({key for key, name in _list_point_ids(live) if name in plain_ids}):
             text = (

@@ -15,11 +15,14 @@ from tests.support.trading_community import day, day_file, run
 from tests.support.trading_invoices import catch_up, list_documents, trade
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.ledger_disk import MEMBER_SLOTS
+from gridpact.community.ledger_trial import TrialState
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
 from gridpact.community.views.energy.service import History
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.ledger.app.proof_values import open_claim
+from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel.blocks import read_record, record_hash
 from gridpact.ledger.kernel.proofs import ProofError, check_proof
 from gridpact.ledger.kernel.snapshots import read_snapshot, snapshot_bytes
@@ -102,6 +105,42 @@ def test_the_office_gives_the_same_answers(folders, command):
         for folder in folders
     )
     assert before == after
+
+
+def test_the_office_finds_the_entries_that_it_leaves_on_disk(folders):
+    office = Office.open(folders[1])
+    entries = office.entries
+    with read_ledger(office.folder / LEDGER) as view:
+        stored = dict(view.store.read_entries())
+        for prefix in ("", "sl", "slot/", "bill/m1/", "orders/m1/"):
+            assert office.view.keys(prefix) == view.keys(prefix) != []
+    waiting = {key for key in stored if key.partition("/")[0] in MEMBER_SLOTS}
+    assert entries.loaded.keys().isdisjoint({BILL, SLOT, *waiting})
+    assert dict(entries) == stored
+    assert ("m1", PERIOD) in entries.bills
+
+
+def test_a_trial_can_delete_an_entry_on_disk(folders):
+    office = Office.open(folders[1])
+    key = office.view.keys("orders/")[0]
+    group = LEAVES["orders"].group(key)
+    trial = TrialState(office.entries)
+    assert key in trial.group(group)
+    draft = trial.draft(0)
+    draft.delete(key)
+    draft.commit()
+    planned = office.with_changes(trial.changes)
+    for keys in (trial.group(group), trial.entries, planned.entries, planned.view.keys("orders/")):
+        assert key not in keys
+    assert key in office.entries
+
+
+def test_monthly_steps_read_no_entry_on_disk(folder, monkeypatch):
+    monkeypatch.delattr("gridpact.community.ledger_disk.read_ledger")
+    run("community", "status", folder)
+    trade(folder, 34, 2)
+    run("community", "import", folder, day_file(folder.parent, day(33)))
+    run("community", "close", folder, PERIOD)
 
 
 def test_the_history_of_the_web_app_is_the_same(folders):
