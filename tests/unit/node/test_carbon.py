@@ -36,6 +36,7 @@ from tests.support.ledger_harness import (
     Signed,
     genesis_with,
 )
+from tests.support.snapshots import read_snapshot, snapshot_bytes
 from tests.unit.node.cometbft.dialogue import Dialogue
 from tests.unit.node.written_ledger import SEED, WrittenBench
 
@@ -45,7 +46,6 @@ from gridpact.core.model import CarbonLine, CarbonStatement, CarbonStore, Phase,
 from gridpact.ledger.app.proof_values import Statement, open_claim
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.proofs import ProofError, ProofFile, check_proof
-from gridpact.ledger.kernel.snapshots import read_snapshot, snapshot_bytes
 from gridpact.ledger.rules import carbon_allocation
 from gridpact.node import (
     LedgerStore,

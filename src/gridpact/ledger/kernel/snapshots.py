@@ -3,6 +3,9 @@
 The public part is byte-identical on every replica. It holds the block record, the public values and
 the commitments to personal values; the private part opens those commitments. Values are verified
 against the record's market root. The caller must authenticate the record itself.
+
+The structs define the file. `node.storage` writes and reads it row by row, and never builds them
+whole.
 """
 
 from __future__ import annotations
@@ -10,17 +13,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated
 
-import msgspec
 from msgspec import Meta
 
-from gridpact.core.codec import CodecError, Hash, Natural, Wire, decode, encode, sha256
+from gridpact.core.codec import CodecError, Hash, Natural, Wire, decode
 from gridpact.core.errors import GridpactError
 from gridpact.ledger.kernel.archive import ArchivedEntry
-from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Record
+from gridpact.ledger.kernel.blocks import Record
 from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.kernel.state import Entry, Namespace, Privacy
 from gridpact.ledger.kernel.statemap import StateMap
-from gridpact.ledger.kernel.versions import version_problem
 
 SNAPSHOT_VERSION = 1
 ARCHIVE_VERSION = 2
@@ -28,6 +29,7 @@ ARCHIVE_VERSION = 2
 _MAGIC = b"gridpact snapshot\n"
 _LENGTH_BYTES = 8
 _HASH_BYTES = 32
+HEADER_BYTES = len(_MAGIC) + _LENGTH_BYTES + _HASH_BYTES
 
 
 class SnapshotError(GridpactError):
@@ -92,91 +94,22 @@ class ArchiveSnapshot(Snapshot, frozen=True):
     """Archived entries, sorted by period and index. They are for executing replicas only."""
 
 
-class _PublicHead(msgspec.Struct, array_like=True):
-    """The prefix shared by all versions of the public part; decoding skips the rest."""
-
-    version: int
-
-
-class _Head(msgspec.Struct, array_like=True):
-    """The prefix shared by all snapshot versions."""
-
-    genesis: bytes
-    public: _PublicHead
-
-
 def make_header(length: int, digest: bytes) -> bytes:
     """Return the start of a file: the magic line, and the length and SHA-256 of the body."""
     return _MAGIC + length.to_bytes(_LENGTH_BYTES, "big") + digest
 
 
-def snapshot_bytes(snapshot: Snapshot) -> bytes:
-    """Serialize a snapshot that is in memory."""
-    body = encode(snapshot)
-    return make_header(len(body), sha256(body)) + body
-
-
-def read_snapshot(data: bytes) -> Snapshot:
-    """Parse a snapshot file.
+def read_header(header: bytes) -> tuple[int, bytes]:
+    """Return the length and SHA-256 of the body that follows a file's first `HEADER_BYTES`.
 
     Raises:
-        SnapshotError: the file is not a snapshot, is truncated or corrupt, or has an unsupported
-            version.
+        SnapshotError: the file is not a snapshot, or ends inside its header.
     """
-    start = len(_MAGIC) + _LENGTH_BYTES + _HASH_BYTES
-    if not data.startswith(_MAGIC):
+    if not header.startswith(_MAGIC):
         raise SnapshotError("not a gridpact snapshot")
-    length = int.from_bytes(data[len(_MAGIC) : len(_MAGIC) + _LENGTH_BYTES], "big")
-    body = data[start:]
-    if len(data) < start or len(body) != length:
-        raise SnapshotError(f"truncated or damaged: found {len(body)} bytes, expected {length}")
-    if sha256(body) != data[start - _HASH_BYTES : start]:
-        raise SnapshotError("damaged: the content does not match its checksum")
-    try:
-        version = msgspec.msgpack.decode(body, type=_Head).public.version
-        if problem := version_problem(
-            "snapshot version", version, [SNAPSHOT_VERSION, ARCHIVE_VERSION]
-        ):
-            raise SnapshotError(problem)
-        snapshot = decode(ArchiveSnapshot if version == ARCHIVE_VERSION else Snapshot, body)
-    except (CodecError, msgspec.MsgspecError, RecursionError) as error:
-        raise SnapshotError(f"malformed: {error}") from error
-    if problem := version_problem(
-        "block version", snapshot.public.record.version, [FORMAT_VERSION]
-    ):
-        raise SnapshotError(problem)
-    return snapshot
-
-
-def opened_entries(snapshot: Snapshot, namespaces: Mapping[str, Namespace]) -> dict[str, Entry]:
-    """Return all entries of a snapshot after verifying them against its market root.
-
-    Raises:
-        SnapshotError: a value is invalid for its key, a commitment has no matching opening, or the
-            root differs from the record's.
-    """
-    public, record = snapshot.public, snapshot.public.record
-    if (public.genesis, public.height) != (record.genesis, record.height):
-        raise SnapshotError("its header and its block record differ in chain or height")
-    if record.state_root != sha256(record.market_root + record.engine_root):
-        raise SnapshotError("the block's state root does not match its market and engine roots")
-    openings = snapshot.private.openings
-    if [opening.key for opening in openings] != [key for key, _ in public.commitments]:
-        raise SnapshotError("the openings in its private part do not match its public commitments")
-    entries: dict[str, Entry] = {}
-    rows = [(key, b"", value) for key, value in public.values]
-    rows += [(opening.key, opening.salt, opening.value) for opening in openings]
-    for key, salt, value in rows:
-        if key in entries:
-            raise SnapshotError(f"{key!r} appears twice")
-        entries[key] = entry_of(namespaces, key, salt, value)
-    for key, commitment in public.commitments:
-        if entries[key].content() != commitment:
-            problem = f"the state entry {key!r} does not match its commitment"
-            raise SnapshotError(f"{problem}; use another copy of the snapshot")
-    if root_of(entries) != record.market_root:
-        raise SnapshotError(f"its values do not match the market root of block {record.height}")
-    return entries
+    if len(header) < HEADER_BYTES:
+        raise SnapshotError(f"truncated: found only {len(header)} bytes")
+    return int.from_bytes(header[len(_MAGIC) : -_HASH_BYTES], "big"), header[-_HASH_BYTES:]
 
 
 def entry_of(namespaces: Mapping[str, Namespace], key: str, salt: bytes, value: bytes) -> Entry:

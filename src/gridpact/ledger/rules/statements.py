@@ -14,13 +14,13 @@ from gridpact.ledger.kernel.trees import Frontier, leaf_hash
 
 def line_count(value: Wire) -> int:
     """Return how many lines a state value commits to."""
-    statement = _lines_of(value)
+    statement = find_statement(value)
     return statement.lines if statement is not None else 0
 
 
 def check_lines(series: str, value: Wire, documents: list[Document]) -> Iterator[str]:
     """Yield the problems in the lines of a bill, credit note or statement."""
-    statement = _lines_of(value)
+    statement = find_statement(value)
     if statement is None:
         yield f"{series!r} has lines and is no bill"
         return
@@ -35,7 +35,7 @@ def check_lines(series: str, value: Wire, documents: list[Document]) -> Iterator
         yield f"documents of {series!r} are not the lines that it commits to"
 
 
-def _lines_of(value: Wire) -> Bill | CarbonStatement | DailyUse | None:
+def find_statement(value: Wire) -> Bill | CarbonStatement | DailyUse | None:
     """Return the bill or statement that commits to a state value's lines, or None."""
     if isinstance(value, CreditNote):
         return value.change

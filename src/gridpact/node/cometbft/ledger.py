@@ -50,6 +50,7 @@ class CometbftLedger(LiveLedger):
 
     def close(self) -> None:
         """Close all files."""
+        self.snapshots.abandon_restore()
         self.payloads.close()
         self.store.close()
 
@@ -83,7 +84,7 @@ class CometbftLedger(LiveLedger):
         return items
 
     def take_snapshot(self) -> None:
-        """Store a snapshot of the last ledger block; no other block may be half executed."""
+        """Begin a snapshot of the last ledger block; no other block may be half executed."""
         self._drop_stale_payloads()
         self.snapshots.take(self.store.folder, self._find_tip_height())
 
@@ -92,7 +93,8 @@ class CometbftLedger(LiveLedger):
         if not self.snapshots.is_enabled or not 0 < self._blocks_kept < self.height:
             return 0
         # A newcomer needs the blocks from its snapshot on, and one can be taken at the tip.
-        needed = min([self._find_tip_height(), *self.snapshots.list_heights()])
+        heights = self.snapshots.list_unfinished() + self.snapshots.list_heights()
+        needed = min([self._find_tip_height(), *heights])
         return min(self.height - self._blocks_kept + 1, needed)
 
     def purge(self) -> None:

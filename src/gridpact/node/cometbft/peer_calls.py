@@ -140,7 +140,8 @@ class PeerCalls:
             return 0
         if not adapter.snapshots.list_heights():
             adapter.take_snapshot()
-        height = adapter.snapshots.list_heights()[-1]
+        if not (height := max(adapter.snapshots.list_heights(), default=0)):
+            return 0  # it is still being written, and the peer asks again
         if adapter.height >= height + PROOF_BLOCKS:
             return height
         await self._rpc.broadcast([make_tick(height + PROOF_BLOCKS)])

@@ -128,6 +128,7 @@ class StateSync:
 
     def _discard(self) -> None:
         """Delete the files of an interrupted state sync, since CometBFT cannot resume one."""
+        self._adapter.snapshots.abandon_restore()
         if self._adapter.height:
             self._adapter.start_over()
         shutil.rmtree(self._home / DATA, ignore_errors=True)

@@ -2,7 +2,7 @@
 
 Fetched blocks are re-executed, each on its parent. A ledger that is far behind, or that needs
 blocks whose payloads were erased, is replaced by a snapshot. On a Byzantine engine, nothing is
-stored before it matches a hash that a quorum has signed. On the others, peers may be down, slow or
+adopted before it matches a hash that a quorum has signed. On the others, peers may be down, slow or
 partitioned, but are believed. If the ledger's block hash differs from the log's, the validator
 stops.
 """
@@ -12,6 +12,7 @@ from __future__ import annotations
 import asyncio
 import shutil
 from collections.abc import Callable
+from contextlib import closing
 
 from gridpact.consensus.state_machine import Decide, Restore
 from gridpact.core.codec import Wire, decode
@@ -36,10 +37,9 @@ from gridpact.node.replica.blocks import (
 )
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.signed_hashes import SignedHashes
-from gridpact.node.storage.snapshot import restore_ledger
+from gridpact.node.storage.snapshot import SnapshotReceiver, begin_restore
 from gridpact.node.verification.commit_proofs import TrustAnchor, select_valid_proofs
 
-PARTS_MAX = 8_192
 PARTS_BELIEVED = 512
 """Largest snapshot, in chunks, that is fetched on the offer of a single peer.
 
@@ -225,15 +225,16 @@ class LedgerSync:
             root = await self._find_signed_hash(peer, first, point, self._signed)
             if not root:
                 return
-        data = await self._fetch_chunks(peer, first)
-        if data is None:
-            return
         store = self._ledger.store
         folder = store.folder.with_name(f"{store.folder.name}.restored")
         shutil.rmtree(folder, ignore_errors=True)
         where = f"snapshot {first.height} of {peer}"
+        receiver = begin_restore(folder, where=where, genesis=store.genesis, root=root.hex())
         try:
-            restore_ledger(data, folder, where=where, genesis=store.genesis, root=root.hex())
+            with closing(receiver):
+                if not await self._fetch_chunks(peer, first, receiver):
+                    return
+                receiver.finish()
         except Exception as error:
             # Only a local disk failure may stop the validator; data from a peer never may.
             if self._signed is None or isinstance(error, StoreError):
@@ -261,22 +262,30 @@ class LedgerSync:
             return root
         raise _BadResponseError(f"no commit confirms its snapshot of block {offer.height}")
 
-    async def _fetch_chunks(self, peer: str, first: SnapshotChunk) -> bytes | None:
-        """Return a snapshot's file, or None if the transfer breaks off."""
-        parts, loop = [first.data], asyncio.get_running_loop()
+    async def _fetch_chunks(
+        self, peer: str, first: SnapshotChunk, receiver: SnapshotReceiver
+    ) -> bool:
+        """Pass a snapshot's chunks to the receiver; return False if the transfer breaks off."""
+        loop = asyncio.get_running_loop()
+        data = first.data
         # One slow block on the peer must not restart a transfer of a thousand chunks.
-        due_s = loop.time() + SNAPSHOT_WAITS_S
-        while len(parts) < min(first.parts, PARTS_MAX):
-            if len(parts[-1]) != sync_server.PART_BYTES:
-                raise _BadResponseError(f"a chunk of its snapshot has {len(parts[-1])} bytes")
-            wait_s = min(SNAPSHOT_WAITS_S, due_s + len(parts) * ANSWER_WAITS_S - loop.time())
-            answer = await self._ask(peer, SnapshotChunkRequest(first.height, len(parts)), wait_s)
+        credit_s = SNAPSHOT_WAITS_S
+        for part in range(1, first.parts):
+            if len(data) != sync_server.PART_BYTES:
+                raise _BadResponseError(f"a chunk of its snapshot has {len(data)} bytes")
+            receiver.add(data)
+            credit_s += ANSWER_WAITS_S
+            asked_s = loop.time()
+            request = SnapshotChunkRequest(first.height, part)
+            answer = await self._ask(peer, request, min(SNAPSHOT_WAITS_S, credit_s))
+            credit_s -= loop.time() - asked_s
             if not isinstance(answer, SnapshotChunk):
-                return None
-            if (answer.height, answer.part) != (first.height, len(parts)):
-                return None
-            parts.append(answer.data)
-        return b"".join(parts)
+                return False
+            if (answer.height, answer.part) != (first.height, part):
+                return False
+            data = answer.data
+        receiver.add(data)
+        return True
 
     async def _ask(self, peer: str, message: Wire, wait_s: float | None = None) -> _Response | None:
         self._asked = peer

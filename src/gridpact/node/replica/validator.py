@@ -158,7 +158,9 @@ class ReplicaValidator(Validator):
             return False
         compact = self.engine.retained.latest
         self._network.forget_blocks()
-        return await self._network.ask(partial(purge_log, self._home, height, compact))
+        is_purged = await self._network.ask(partial(purge_log, self._home, height, compact))
+        # The eraser next deletes unfinished restores, which must not hit one that has just begun.
+        return is_purged and not self.engine.is_catching_up
 
     def _follow_seats(self) -> None:
         voters = dict(self.engine.leadership.weights)

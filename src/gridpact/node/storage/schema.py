@@ -6,12 +6,14 @@ import sqlite3
 from functools import cache
 
 from gridpact.ledger.kernel.versions import is_newer, newer_gridpact
-from gridpact.node.storage import archive_table
+from gridpact.node.storage import archive_table, line_tables
 from gridpact.node.storage.decision_table import TABLE as PROOFS
 from gridpact.node.storage.decision_table import wrong_proofs
 from gridpact.node.storage.writer_versions import CREATE, TABLE, last_writer, wrong_writers
 
 STORE_VERSION = 2
+"""Version of a new store, until it gets its first pack of lines."""
+STORE_VERSIONS = (STORE_VERSION, line_tables.PACKS_VERSION)
 
 SCHEMA = f"""
 CREATE TABLE meta (key TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
@@ -52,11 +54,11 @@ def schema_of(db: sqlite3.Connection) -> list[tuple[str, ...]]:
 
 
 @cache
-def expected_schema() -> list[tuple[str, ...]]:
+def expected_schema(has_packs: bool = False) -> list[tuple[str, ...]]:
     """Return the schema of this release."""
     db = sqlite3.connect(":memory:")
     try:
-        db.executescript(SCHEMA)
+        db.executescript(SCHEMA + line_tables.CREATE if has_packs else SCHEMA)
         return schema_of(db)
     finally:
         db.close()
@@ -66,7 +68,8 @@ def damage_of(db: sqlite3.Connection) -> list[str]:
     """Return the structural problems of a database: pages, schema, types and row numbers."""
     problems = [row[0] for row in db.execute("PRAGMA integrity_check(20)")]
     problems = [] if problems == ["ok"] else [f"database: {text}" for text in problems]
-    defined, expected = schema_of(db), expected_schema()
+    has_packs = line_tables.has_packs(db)
+    defined, expected = schema_of(db), expected_schema(has_packs)
     older = [row for row in expected if row[2] != TABLE]
     archive = ("table", archive_table.TABLE, archive_table.TABLE, archive_table.CREATE)
     if [row for row in defined if row != archive] not in (expected, older):
@@ -93,7 +96,7 @@ def damage_of(db: sqlite3.Connection) -> list[str]:
             problems.append(f"table {table}: row numbers have gaps")
     problems += wrong_proofs(db)
     meta = db.execute("SELECT key, value FROM meta").fetchall()
-    if meta != [("store_version", STORE_VERSION)]:
+    if meta != [("store_version", line_tables.PACKS_VERSION if has_packs else STORE_VERSION)]:
         problems.append(f"table meta: {meta} is not the version of this store")
     if count := wrong_writers(db):
         problems.append(

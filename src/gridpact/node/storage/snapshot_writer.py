@@ -7,23 +7,33 @@ array, whose items follow its length.
 from __future__ import annotations
 
 import hashlib
+import os
+import shutil
 import sqlite3
-from collections import defaultdict
-from collections.abc import Iterable
+import tempfile
+from collections.abc import Callable, Iterable
 from contextlib import closing
+from itertools import islice
 from typing import TYPE_CHECKING, BinaryIO
 
 import msgspec
 
-from gridpact.core.codec import CodecError, decode, encode, sha256
+from gridpact.core.codec import CodecError, encode, sha256
 from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.files import OWNER_ONLY, sync_folder, temporary_folder
 from gridpact.ledger.app.genesis_files import genesis_to_bytes
-from gridpact.ledger.kernel.archive import ARCHIVE, Archive, ArchivedEntry, archive_key
-from gridpact.ledger.kernel.snapshots import ARCHIVE_VERSION, SNAPSHOT_VERSION, make_header
+from gridpact.ledger.kernel.archive import ARCHIVE, ArchivedEntry
+from gridpact.ledger.kernel.snapshots import (
+    ARCHIVE_VERSION,
+    SNAPSHOT_VERSION,
+    SnapshotError,
+    make_header,
+)
 from gridpact.ledger.kernel.statemap import compute_sorted_root, key_hash
-from gridpact.ledger.kernel.trees import Frontier
 from gridpact.node.storage.archive_table import TABLE
 from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.snapshot_check import ArchiveTrees
+from gridpact.node.storage.snapshot_stream import encode_array_header
 from gridpact.node.storage.store import LedgerStore
 
 if TYPE_CHECKING:
@@ -39,23 +49,29 @@ _HAS_ENTRY = (
 _IS_ARCHIVED = "EXISTS (SELECT 1 FROM private_archive WHERE key = series AND erased = x'')"
 # Sorting only the keys keeps personal values out of SQLite's temporary files.
 _ARCHIVED_KEYS = "SELECT key FROM private_archive ORDER BY period, idx"
+_BATCH_ROWS = 256
 
 
-def write_snapshot(folder: Path, file: BinaryIO, *, signed: bool = False) -> Record:
+def write_snapshot(
+    folder: Path, file: BinaryIO, *, signed: bool = False, begun: Callable[[], None] = lambda: None
+) -> Record:
     """Write a ledger's snapshot, with its private state, to an empty file; return its record.
 
     Args:
         signed: if the last block is empty, use the record before it, which has the same state. A
             record is signed only by the next block, so an idle chain's last one is not.
+        begun: called as soon as later blocks can no longer change the snapshot.
 
     Raises:
         InputError: the ledger is missing or has no block.
-        StoreError: the stored state does not match the record's root, or the disk is full.
+        StoreError: the stored state does not match the record's root.
+        OSError: the file cannot be written.
     """
     with closing(LedgerStore.open(folder, writable=False)) as store, store.one_moment():
         if not (height := store.height()):
             text = "has no block yet, so there is no state for a snapshot"
             raise InputError([Problem(str(folder), text)])
+        begun()
         record = store.record(height)
         if signed and not record.transactions and store.record_bytes(height - 1):
             record = store.record(height - 1)
@@ -63,10 +79,36 @@ def write_snapshot(folder: Path, file: BinaryIO, *, signed: bool = False) -> Rec
             with store_errors(folder):
                 if _compute_root(store) != record.market_root:
                     raise _make_error(store, "the stored state is damaged")
-                _Writer(store, file).write_file(record)
-        except (CodecError, TypeError, AttributeError) as error:  # SQLite does not enforce types.
+            _Writer(store, file).write_file(record)
+        except SnapshotError as error:
+            raise _make_error(store, str(error)) from error
+        except (CodecError, TypeError, AttributeError, ValueError) as error:
+            # SQLite enforces neither types, nor that a key is in only one table.
             raise _make_error(store, "a stored row is damaged") from error
     return record
+
+
+def save_snapshot(folder: Path, path: Path) -> tuple[Record, int]:
+    """Replace a file atomically by a ledger's snapshot; return its record and its size in bytes."""
+    with store_errors(path):
+        if path.exists() and not path.is_file():
+            # A device or pipe must not be replaced, and cannot seek back to the header.
+            with path.open("wb") as pipe, tempfile.TemporaryFile() as spool:
+                record = write_snapshot(folder, spool)
+                spool.seek(0)
+                shutil.copyfileobj(spool, pipe)
+                return record, spool.tell()
+        if not path.parent.is_dir():
+            raise StoreError(f"{path}: cannot be written; choose an existing, writable folder")
+        with temporary_folder(path, path) as aside:
+            partial = aside / path.name
+            partial.touch(OWNER_ONLY)
+            with partial.open("wb") as file:
+                record = write_snapshot(folder, file)
+                os.fsync(file.fileno())
+            partial.replace(path)
+        sync_folder(path.parent)
+        return record, path.stat().st_size
 
 
 def _make_error(store: LedgerStore, text: str) -> StoreError:
@@ -80,7 +122,7 @@ def _compute_root(store: LedgerStore) -> bytes:
     )
     leaves = ((key_hash(key.encode()), sha256(salt + value)) for key, salt, value in rows)
     with closing(sqlite3.connect("")) as db:
-        db.execute("CREATE TABLE leaves (path BLOB PRIMARY KEY, content BLOB) WITHOUT ROWID")
+        db.execute("CREATE TABLE leaves (path BLOB, content BLOB)")
         db.executemany("INSERT INTO leaves VALUES (?, ?)", leaves)
         return compute_sorted_root(db.execute("SELECT * FROM leaves ORDER BY path"))
 
@@ -109,8 +151,9 @@ class _Writer:
         self._begin_array(2)
         self._write_rows("key, salt, value", "private_state", "key")
         condition = f"{_HAS_ENTRY} OR {_IS_ARCHIVED}" if archived else _HAS_ENTRY
-        documents = f"private_documents WHERE {condition}"
-        self._write_rows("owner, series, idx, salt, data", documents, "series, idx")
+        self._begin_array(self._store.count_lines(condition))
+        lines = self._store.stream_lines(condition)
+        self._write_items((d.owner, d.series, d.index, d.salt, d.data) for d in lines)
         self._write_archive(archived)
         self._file.seek(0)
         self._file.write(make_header(self._length, self._digest.digest()))
@@ -119,22 +162,16 @@ class _Writer:
     def _write_archive(self, count: int) -> None:
         """Write the archived entries, and check them against their roots in the state."""
         store = self._store
-        frontiers: dict[str, Frontier] = defaultdict(Frontier)
+        roots = store.read_entries(only=ARCHIVE)
+        trees = ArchiveTrees({key: entry.value for key, entry in roots})
         if count:
             self._begin_array(count)
             for (key,) in store.stream_rows(_ARCHIVED_KEYS):
                 (row,) = store.stream_rows("SELECT * FROM private_archive WHERE key = ?", key)
                 entry = ArchivedEntry(*row)
-                name = archive_key(entry.period)
-                if entry.index != frontiers[name].count:
-                    raise _make_error(store, f"an entry of {name} is missing")
-                frontiers[name] = frontiers[name].append(entry.compute_leaf())
+                trees.add(entry)
                 self._write(encode(entry))
-        roots = dict(store.public_rows(f"{ARCHIVE}/", f"{ARCHIVE}/\x7f"))
-        for name in sorted(roots.keys() | frontiers.keys()):
-            found = Archive(frontiers[name].count, list(frontiers[name].hashes))
-            if name not in roots or decode(Archive, roots[name]) != found:
-                raise _make_error(store, f"the entries of {name} do not match its root")
+        trees.finish()
 
     def _count(self, source: str) -> int:
         ((count,),) = self._store.stream_rows(f"SELECT count(*) FROM {source}")  # noqa: S608
@@ -146,17 +183,12 @@ class _Writer:
         self._write_items(self._store.stream_rows(query))
 
     def _begin_array(self, count: int) -> None:
-        """Write the shortest MessagePack header of an array."""
-        if count < 2**4:
-            self._write(bytes([0x90 + count]))
-        elif count < 2**16:
-            self._write(b"\xdc" + count.to_bytes(2, "big"))
-        else:
-            self._write(b"\xdd" + count.to_bytes(4, "big"))
+        self._write(encode_array_header(count))
 
     def _write_items(self, items: Iterable[object]) -> None:
-        for item in items:
-            self._write(msgspec.msgpack.encode(item))
+        encoded = map(msgspec.msgpack.encode, items)
+        while batch := b"".join(islice(encoded, _BATCH_ROWS)):
+            self._write(batch)
 
     def _write(self, data: bytes) -> None:
         self._file.write(data)

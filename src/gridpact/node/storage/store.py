@@ -11,7 +11,7 @@ import contextlib
 import os
 import shutil
 import sqlite3
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from pathlib import Path
 
@@ -36,7 +36,8 @@ from gridpact.ledger.succession.types import HANDOVER
 from gridpact.node.storage.archive_table import erase_archived, save_archived
 from gridpact.node.storage.decision_table import first_proof, proof_at, save_proof
 from gridpact.node.storage.errors import store_errors
-from gridpact.node.storage.schema import SCHEMA, STORE_VERSION
+from gridpact.node.storage.line_tables import list_tables, save_lines
+from gridpact.node.storage.schema import SCHEMA, STORE_VERSION, STORE_VERSIONS
 from gridpact.node.storage.tables import TOTALS, LedgerTables
 from gridpact.node.storage.writer_versions import last_writer, note_writer
 
@@ -91,7 +92,9 @@ class LedgerStore(LedgerTables):
             InputError: the folder is not empty.
             StoreError: the folder cannot be written.
         """
-        return cls._build(folder, genesis, lambda _: None)
+        with _build_ledger(folder, genesis):
+            pass
+        return cls.open(folder)
 
     @classmethod
     def restored(
@@ -113,43 +116,11 @@ class LedgerStore(LedgerTables):
             first_state: see `first_rows`.
             archive: the archived entries that the state commits to.
         """
-
-        def fill(store: LedgerStore) -> None:
-            first_rows = [(key, entry.encoded) for key, entry in first_state.items()]
-            with store._transaction():
-                store._save_entries(dict(entries))
-                store._save_documents(documents)
-                save_archived(store._db, archive)
-                block = (record.height, encode(record))
-                store._db.execute("INSERT INTO blocks VALUES (?, ?)", block)
-                store._db.executemany("INSERT INTO first_state VALUES (?, ?)", first_rows)
-                store._set_base(record.height, record.height + 1, record_hash(record))
-                store._db.execute("INSERT INTO meta VALUES ('store_version', ?)", (STORE_VERSION,))
-
-        return cls._build(folder, genesis, fill)
-
-    @classmethod
-    def _build(
-        cls, folder: Path, genesis: Genesis, fill: Callable[[LedgerStore], None]
-    ) -> LedgerStore:
-        with store_errors(folder):
-            if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
-                raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
-            aside = folder.with_name(f".{folder.name}.new")
-            if aside.exists():
-                shutil.rmtree(aside)
-            aside.mkdir(parents=True)
-            write_durably(aside / GENESIS, genesis_to_json(genesis))
-            # Payloads reveal personal consumption. SQLite gives its WAL file the same mode.
-            write_durably(aside / DATABASE, b"", OWNER_ONLY)
-            connection = _connect(aside / DATABASE, "rw")
-            connection.executescript(f"BEGIN; {SCHEMA} COMMIT;")
-            fill(cls(aside, genesis, connection))
-            connection.close()
-            # Sync the contents, rename, then sync the parent, so the name never precedes the data.
-            sync_folder(aside)
-            aside.rename(folder)
-            sync_folder(folder.parent)
+        with build_restored(folder, genesis, record) as db:
+            save_entries(db, entries)
+            save_first_state(db, first_state)
+            save_lines(db, documents)
+            save_archived(db, archive)
         return cls.open(folder)
 
     @classmethod
@@ -197,9 +168,9 @@ class LedgerStore(LedgerTables):
         if row is None and writable:  # created, but not initialised yet
             return ""
         version = None if row is None else row[0]
-        if version != STORE_VERSION:
+        if version not in STORE_VERSIONS:
             return (
-                version_problem("store version", version, [STORE_VERSION], self.last_writer)
+                version_problem("store version", version, STORE_VERSIONS, self.last_writer)
                 or f"store version {version!r} is invalid: the ledger was never initialised, or is "
                 "damaged"
             )
@@ -227,7 +198,7 @@ class LedgerStore(LedgerTables):
     def save_initial(self, entries: dict[str, Entry | None]) -> None:
         """Store the state at height 0."""
         with store_errors(self.folder), self._transaction():
-            self._save_entries(entries)
+            save_entries(self._db, entries)
             self._db.execute("INSERT INTO meta VALUES ('store_version', ?)", (STORE_VERSION,))
 
     def save_block(
@@ -272,8 +243,8 @@ class LedgerStore(LedgerTables):
                 "INSERT INTO events (height, subject, verdict) VALUES (?, ?, ?)",
                 [(height, event.subject, event.verdict) for event in result.events],
             )
-            self._save_documents(result.documents)
-            self._save_entries(result.changes)
+            save_lines(self._db, result.documents)
+            save_entries(self._db, result.changes)
             save_archived(self._db, result.archived)
             # A closure deletes the member's live entries, and its archived ones go with them.
             closures = (key for key in result.changes if key.startswith("closure/"))
@@ -300,28 +271,6 @@ class LedgerStore(LedgerTables):
         with store_errors(self.folder):
             return first_proof(self._db, height)
 
-    def _save_documents(self, documents: Sequence[Document]) -> None:
-        self._db.executemany(
-            "INSERT INTO private_documents VALUES (?, ?, ?, ?, ?)",
-            [(d.series, d.index, d.owner, _blob(d.salt), _blob(d.data)) for d in documents],
-        )
-
-    def _save_entries(self, changes: dict[str, Entry | None]) -> None:
-        public, private = [], []
-        deletions: dict[bool, list[tuple[str]]] = {True: [], False: []}
-        for key, entry in changes.items():
-            is_public = LEAVES[key.partition("/")[0]].privacy is _PUBLIC
-            if entry is None:
-                deletions[is_public].append((key,))
-            elif is_public:
-                public.append((key, _blob(entry.encoded)))
-            else:
-                private.append((key, _blob(entry.salt), _blob(entry.encoded)))
-        self._db.executemany("REPLACE INTO state VALUES (?, ?)", public)
-        self._db.executemany("REPLACE INTO private_state VALUES (?, ?, ?)", private)
-        self._db.executemany("DELETE FROM state WHERE key = ?", deletions[True])
-        self._db.executemany("DELETE FROM private_state WHERE key = ?", deletions[False])
-
     def forget(self, forgetting: ErasureScope, base: tuple[int, bytes]) -> None:
         """Atomically delete a participant's rows and make replay start after the last block.
 
@@ -337,9 +286,9 @@ class LedgerStore(LedgerTables):
                     "DELETE FROM private_payloads WHERE seq = ?",
                     [(seq,) for seq in forgetting.payloads],
                 )
-                self._db.execute(
-                    "DELETE FROM private_documents WHERE owner = ?", (forgetting.participant,)
-                )
+                for table in list_tables(self._db):
+                    query = f"DELETE FROM {table} WHERE owner = ?"  # noqa: S608
+                    self._db.execute(query, (forgetting.participant,))
                 self._db.executemany(
                     "INSERT INTO annual_totals VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
                     [
@@ -348,17 +297,9 @@ class LedgerStore(LedgerTables):
                     ],
                 )
                 before = self.base()
-                self._set_base(base[0], before.first if before is not None else 1, base[1])
-
-    def _set_base(self, height: int, first: int, record: bytes) -> None:
-        """Make the current state the base from which replay starts."""
-        for table in ("base_state", "private_base_state"):
-            source = table.replace("base_", "")
-            self._db.execute(f"DELETE FROM {table}")  # noqa: S608
-            self._db.execute(f"INSERT INTO {table} SELECT * FROM {source}")  # noqa: S608
-        kept = self.kept_hash(height)
-        self._db.execute("DELETE FROM base")
-        self._db.execute("INSERT INTO base VALUES (?, ?, ?, ?)", (height, first, record, kept))
+                _set_base(
+                    self._db, self, base[0], before.first if before is not None else 1, base[1]
+                )
 
     def wipe(self) -> None:
         """Rewrite the database and truncate its WAL, so that no file retains deleted rows.
@@ -409,6 +350,83 @@ class LedgerStore(LedgerTables):
             os.close(self._lock)
             self._lock = None
             raise StoreError(f"{self.folder}: another process writes this ledger; stop it first")
+
+
+def save_entries(db: sqlite3.Connection, changes: Mapping[str, Entry | None]) -> None:
+    """Write or delete state entries, inside the caller's database transaction."""
+    public, private = [], []
+    deletions: dict[bool, list[tuple[str]]] = {True: [], False: []}
+    for key, entry in changes.items():
+        is_public = LEAVES[key.partition("/")[0]].privacy is _PUBLIC
+        if entry is None:
+            deletions[is_public].append((key,))
+        elif is_public:
+            public.append((key, _blob(entry.encoded)))
+        else:
+            private.append((key, _blob(entry.salt), _blob(entry.encoded)))
+    db.executemany("REPLACE INTO state VALUES (?, ?)", public)
+    db.executemany("REPLACE INTO private_state VALUES (?, ?, ?)", private)
+    db.executemany("DELETE FROM state WHERE key = ?", deletions[True])
+    db.executemany("DELETE FROM private_state WHERE key = ?", deletions[False])
+
+
+def save_first_state(db: sqlite3.Connection, entries: Mapping[str, Entry]) -> None:
+    """Add entries to the first state of a ledger that is being restored."""
+    rows = [(key, entry.encoded) for key, entry in entries.items()]
+    db.executemany("INSERT INTO first_state VALUES (?, ?)", rows)
+
+
+def _set_base(
+    db: sqlite3.Connection, tables: LedgerTables, height: int, first: int, record: bytes
+) -> None:
+    """Make the current state the base from which replay starts."""
+    for table in ("base_state", "private_base_state"):
+        source = table.replace("base_", "")
+        db.execute(f"DELETE FROM {table}")  # noqa: S608
+        db.execute(f"INSERT INTO {table} SELECT * FROM {source}")  # noqa: S608
+    kept = tables.kept_hash(height)
+    db.execute("DELETE FROM base")
+    db.execute("INSERT INTO base VALUES (?, ?, ?, ?)", (height, first, record, kept))
+
+
+@contextlib.contextmanager
+def build_restored(folder: Path, genesis: Genesis, record: Record) -> Iterator[sqlite3.Connection]:
+    """Yield an empty database for a snapshot's rows, and then make it a ledger atomically."""
+    with _build_ledger(folder, genesis) as db:
+        db.execute("INSERT INTO meta VALUES ('store_version', ?)", (STORE_VERSION,))
+        db.execute("INSERT INTO blocks VALUES (?, ?)", (record.height, encode(record)))
+        note_writer(db, record.height, __version__)
+        yield db
+        tables = LedgerTables(folder, genesis, db)
+        _set_base(db, tables, record.height, record.height + 1, record_hash(record))
+
+
+@contextlib.contextmanager
+def _build_ledger(folder: Path, genesis: Genesis) -> Iterator[sqlite3.Connection]:
+    """Yield a database in a hidden folder, which is renamed on success and deleted otherwise."""
+    with store_errors(folder), contextlib.ExitStack() as cleanup:
+        if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
+            raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
+        aside = folder.with_name(f".{folder.name}.new")
+        if aside.exists():
+            shutil.rmtree(aside)
+        aside.mkdir(parents=True)
+        cleanup.callback(shutil.rmtree, aside, ignore_errors=True)
+        write_durably(aside / GENESIS, genesis_to_json(genesis))
+        # Payloads reveal personal consumption. SQLite gives its WAL file the same mode.
+        write_durably(aside / DATABASE, b"", OWNER_ONLY)
+        with contextlib.closing(sqlite3.connect(aside / DATABASE, isolation_level=None)) as db:
+            # Nothing is ever rolled back here, and a log would need as much disk as the ledger.
+            db.executescript(
+                f"PRAGMA journal_mode = OFF; PRAGMA synchronous = FULL; BEGIN; {SCHEMA}"
+            )
+            yield db
+            db.execute("COMMIT")
+            db.execute("PRAGMA journal_mode = WAL").fetchall()
+        # Sync the contents, rename, then sync the parent, so the name never precedes the data.
+        sync_folder(aside)
+        aside.rename(folder)
+        sync_folder(folder.parent)
 
 
 def delete_cache(folder: Path) -> None:

@@ -25,6 +25,7 @@ from gridpact.ledger.kernel.blocks import Receipt, Record, read_record, record_h
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.storage.archive_table import has_archive
 from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.line_tables import ROWS, count_lines, list_tables, select_lines
 from gridpact.node.storage.rows import Base, EncodedEntry, StoredTransaction
 from gridpact.node.storage.schema import damage_of
 from gridpact.node.storage.writer_versions import Writer, last_writer, writers
@@ -50,8 +51,7 @@ TOTALS = (
 
 
 _OF_CLOSED = (
-    "FROM private_documents WHERE owner IN "
-    "(SELECT substr(key, 9) FROM base_state WHERE key LIKE 'closure/%') "
+    "owner IN (SELECT substr(key, 9) FROM base_state WHERE key LIKE 'closure/%') "
     "OR EXISTS (SELECT 1 FROM base_state WHERE key = 'handover')"
 )
 """Personal records of participants whose accounts were closed before the base.
@@ -140,10 +140,15 @@ class LedgerTables:
             return self._rows(f"{query})", *values)
         # Use one read transaction, or a writer could create the archive table and move entries into
         # it between the check and the query.
-        with contextlib.nullcontext() if self._db.in_transaction else self.one_moment():
+        with self._read_transaction():
             if self._has_archive():
                 query += f" UNION ALL {_ARCHIVED.format(condition)}"
             return self._rows(f"{query})", *values)
+
+    def _read_transaction(self) -> contextlib.AbstractContextManager[None]:
+        """Begin a read transaction unless one is open."""
+        with store_errors(self.folder):
+            return contextlib.nullcontext() if self._db.in_transaction else self.one_moment()
 
     def _has_archive(self) -> bool:
         with store_errors(self.folder):
@@ -365,16 +370,25 @@ class LedgerTables:
 
     def documents(self, series: str, first: int = 0) -> list[Document]:
         """Return the personal records of one series, such as a bill's lines, from an index on."""
-        query = (
-            "SELECT owner, series, idx, salt, data FROM private_documents "
-            "WHERE series = ? AND idx >= ? ORDER BY idx"
-        )
-        return [Document(*row) for row in self._rows(query, series, first)]
+        with self._read_transaction(), store_errors(self.folder):
+            return list(select_lines(self._db, "series = ?1", [series], first))
 
     def series_of(self, participant: str) -> list[str]:
         """Return the series in which a participant has personal records."""
-        query = "SELECT DISTINCT series FROM private_documents WHERE owner = ? ORDER BY series"
-        return [series for (series,) in self._rows(query, participant)]
+        select = "SELECT DISTINCT series FROM {} WHERE owner = ?1"
+        with self._read_transaction(), store_errors(self.folder):
+            query = " UNION ".join(map(select.format, list_tables(self._db)))
+            return [series for (series,) in self._rows(f"{query} ORDER BY series", participant)]
+
+    def stream_lines(self, condition: str) -> Iterator[Document]:
+        """Yield the lines that `count_lines` counts, in order; call it inside `one_moment`."""
+        with store_errors(self.folder):
+            yield from select_lines(self._db, condition)
+
+    def count_lines(self, condition: str) -> int:
+        """Count the personal records whose `series` and `owner` meet an SQL condition."""
+        with self._read_transaction(), store_errors(self.folder):
+            return count_lines(self._db, condition)
 
     def event_verdict(self, subject: str) -> int | None:
         """Return a deferred transaction's verdict; None if it is pending or not stored here."""
@@ -404,7 +418,7 @@ class LedgerTables:
 
     def closed_documents(self) -> int:
         """Count the personal records of accounts closed before the block where replay starts."""
-        return int(self._value(f"SELECT count(*) {_OF_CLOSED}"))
+        return self.count_lines(_OF_CLOSED)
 
     def kept_hash(self, height: int) -> bytes:
         """Compute `Base.kept` from the rows, to detect corruption of data that no root covers.
@@ -417,15 +431,20 @@ class LedgerTables:
             f"SELECT * FROM events WHERE height <= {height:d} ORDER BY seq",  # noqa: S608
             "SELECT * FROM annual_totals ORDER BY participant, year",
             "SELECT * FROM first_state ORDER BY key",
-            f"SELECT * {_OF_CLOSED} ORDER BY series, idx",
         ):
             with store_errors(self.folder):
                 for row in self._db.execute(query):
                     digest.update(msgspec.msgpack.encode(row))
+        with self._read_transaction():
+            for line in self.stream_lines(_OF_CLOSED):
+                row = (line.series, line.index, line.owner, line.salt, line.data)
+                digest.update(msgspec.msgpack.encode(row))
         return digest.digest()
 
     def count(self, table: str) -> int:
-        """Return how many rows a table has."""
+        """Return how many rows a table has; for `private_documents`, packed lines count too."""
+        if table == ROWS:
+            return self.count_lines("true")
         return int(self._value(f"SELECT count(*) FROM {table}"))  # noqa: S608
 
     def damage(self) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from pathlib import Path
 
 import pytest
@@ -102,11 +103,45 @@ def test_a_snapshot_of_another_record_is_rejected(giver: Dialogue, taker: Dialog
     results = [
         apply(taker, index, chunk(giver, older, index)).result for index in range(older.chunks)
     ]
-    assert results[-1] == abci.REJECT_APPLIED
+    assert abci.REJECT_APPLIED in results[:-1], "the record is at the start of the file"
     assert taker.info() == before
     assert taker.crash().info() == before
     assert apply(taker, 0, b"").result == abci.ABORT
     assert last.height > older.height
+
+
+def test_a_purge_deletes_the_chunks_received_so_far(giver: Dialogue, taker: Dialogue) -> None:
+    last = list_snapshots(giver)[-1]
+    offer(taker, last, giver.adapter.application.last_hash)
+    for index in range(last.chunks - 1):
+        apply(taker, index, chunk(giver, last, index))
+    assert list(taker.folder.glob("*restored*"))
+    taker.adapter.purge()
+    assert not list(taker.folder.glob("*restored*"))
+
+
+@pytest.mark.parametrize("is_purged", [False, True])
+def test_blocks_continue_while_a_large_snapshot_is_written(giver, monkeypatch, is_purged):
+    expected = list_snapshots(giver)[-1]
+    giver.adapter.purge()
+    write, resumed = snapshots.write_snapshot, threading.Event()
+
+    def write_slowly(ledger, file, begun):
+        write(ledger, file, begun=lambda: (begun(), resumed.wait()))
+
+    monkeypatch.setattr(snapshots, "write_snapshot", write_slowly)
+    monkeypatch.setattr(snapshots, "BACKGROUND_BYTES", 0)
+    giver.adapter.take_snapshot()
+    giver.block(giver.bench.register("cyd"))
+    assert list_snapshots(giver) == ()
+    giver.adapter._blocks_kept = 1
+    assert giver.adapter.compute_retain_height() == expected.height
+    if is_purged:
+        giver.adapter.purge()
+    resumed.set()
+    giver.adapter.snapshots._writer.join()
+    assert list_snapshots(giver) == (() if is_purged else (expected,))
+    assert (giver.folder / "snapshots").exists() != is_purged
 
 
 def test_invalid_offer_is_rejected(giver: Dialogue, taker: Dialogue) -> None:

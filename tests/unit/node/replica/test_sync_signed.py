@@ -10,6 +10,7 @@ import pytest
 from msgspec.structs import replace
 from structlog.testing import capture_logs
 from tests.support.ledger_harness import Bench
+from tests.support.snapshots import read_snapshot, snapshot_bytes
 from tests.support.waiting import HANG_S, run_on_idle_clock
 from tests.unit.node.replica.ledgers import a_slot_of_blocks, block_of, new_ledger, on_disk
 from tests.unit.node.replica.test_sync import FAR, HERE, NEAR, World, large_gap
@@ -20,7 +21,6 @@ from gridpact.consensus.pbft.messages import Certificate, Proof
 from gridpact.consensus.state_machine import Decide, Finality
 from gridpact.core.codec import Wire, encode
 from gridpact.core.errors import StoreError
-from gridpact.ledger.kernel.snapshots import read_snapshot, snapshot_bytes
 from gridpact.node.p2p.connection import Limits
 from gridpact.node.replica import sync, sync_server
 from gridpact.node.replica.blocks import (

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import resource
 import shutil
 import sqlite3
 import tracemalloc
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, contextmanager
 from pathlib import Path
 from random import Random
 
 import msgspec
 import pytest
 from tests.support.ledger_harness import DAY
+from tests.support.snapshots import read_snapshot, snapshot_bytes
 from tests.unit.node.written_ledger import SEED, WrittenBench, written_day
 
 from gridpact.core.codec import encode
@@ -23,7 +25,7 @@ from gridpact.ledger.app.genesis_files import genesis_from_json
 from gridpact.ledger.app.proof_values import open_claim
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.proofs import check_proof
-from gridpact.ledger.kernel.snapshots import Snapshot, read_snapshot, snapshot_bytes
+from gridpact.ledger.kernel.snapshots import HEADER_BYTES, KeptDocument, Snapshot, make_header
 from gridpact.node import (
     EmbeddedEngine,
     LedgerStore,
@@ -34,7 +36,8 @@ from gridpact.node import (
     snapshot_ledger,
 )
 from gridpact.node.replica.sync_server import take_snapshot
-from gridpact.node.storage.snapshot import open_snapshot
+from gridpact.node.storage.snapshot import begin_restore, open_snapshot
+from gridpact.node.storage.snapshot_writer import save_snapshot
 from gridpact.node.storage.store import DATABASE
 
 Change = Callable[[Snapshot], Snapshot]
@@ -170,6 +173,62 @@ def test_a_changed_byte_or_a_shorter_file_is_refused(day: Path, tmp_path: Path) 
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.parametrize("size", [1, 57, 4096])
+def test_pieces_of_any_size_give_the_same_ledger(day, tmp_path, size):
+    data, _ = snapshot_ledger(day)
+    receiver = begin_restore(tmp_path / "x", where="s", genesis=None, root="")
+    for start in range(0, len(data), size):
+        receiver.add(data[start : start + size])
+    assert not (tmp_path / "x").exists()
+    receiver.finish()
+    assert snapshot_ledger(tmp_path / "x")[0] == data
+
+
+def test_an_abandoned_restore_leaves_nothing(day, tmp_path):
+    with closing(begin_restore(tmp_path / "x", where="s", genesis=None, root="")) as receiver:
+        receiver.add(snapshot_ledger(day)[0][:-1])
+        assert list(tmp_path.iterdir())
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_changed_byte_with_a_matching_checksum_is_rejected(day, tmp_path):
+    data, record = snapshot_ledger(day)
+    body, rng = data[HEADER_BYTES:], Random(2)
+    forged = [body + b"\x00", body[:-1], b""]
+    for at in rng.sample(range(len(body)), 150):
+        changed = bytes([body[at] ^ 1 << rng.randrange(8)])
+        forged.append(body[:at] + changed + body[at + 1 :])
+    for bad in forged:
+        header = make_header(len(bad), hashlib.sha256(bad).digest())
+        with pytest.raises(InputError):
+            restore_ledger(header + bad, tmp_path / "x", where="s", root=record_hash(record).hex())
+        assert not list(tmp_path.iterdir())
+
+
+@contextmanager
+def limit_file_size(size: int):
+    before = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (size, before[1]))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, before)
+
+
+def test_a_full_disk_leaves_no_ledger_and_keeps_the_older_snapshot(day, tmp_path):
+    path = tmp_path / "snapshot"
+    record, size = save_snapshot(day, path)
+    assert path.stat().st_mode & 0o077 == 0
+    # The open store has created its shared memory file, which is larger than the limit.
+    with closing(LedgerStore.open(day, writable=False)), limit_file_size(size - 1):
+        with pytest.raises(StoreError, match="snapshot"):
+            save_snapshot(day, path)
+        with pytest.raises(StoreError):
+            restore_ledger(path, tmp_path / "x", where="s")
+    assert list(tmp_path.iterdir()) == [path]
+    assert restore_ledger(path, tmp_path / "x", where="s") == record
+
+
 def _public(**changes: object) -> Change:
     def change(snapshot: Snapshot) -> Snapshot:
         public = msgspec.structs.replace(snapshot.public, **changes)
@@ -190,9 +249,13 @@ def _other_value(snapshot: Snapshot) -> Snapshot:
     return msgspec.structs.replace(snapshot, private=private)
 
 
-def _without_line(snapshot: Snapshot) -> Snapshot:
-    private = msgspec.structs.replace(snapshot.private, documents=snapshot.private.documents[1:])
-    return msgspec.structs.replace(snapshot, private=private)
+def _with_lines(change: Callable[[list], list]) -> Change:
+    def apply(snapshot: Snapshot) -> Snapshot:
+        lines = change(snapshot.private.documents)
+        private = msgspec.structs.replace(snapshot.private, documents=lines)
+        return msgspec.structs.replace(snapshot, private=private)
+
+    return apply
 
 
 def _without_public_value(snapshot: Snapshot) -> Snapshot:
@@ -215,8 +278,15 @@ def _other_record(snapshot: Snapshot) -> Snapshot:
         (_other_record, "state root does not match its market and engine roots"),
         (_without_public_value, "do not match the market root of block"),
         (_without_opening, "do not match its public commitments"),
-        (_other_value, "does not match its commitment"),
-        (_without_line, "are not the lines"),
+        (_other_value, "do not match its public commitments"),
+        (_with_lines(lambda lines: lines[1:]), "are not the lines"),
+        (_with_lines(lambda lines: lines[:-1]), "are not the lines"),
+        (_with_lines(lambda _: []), "are not the lines"),
+        (_with_lines(lambda lines: lines * 2), "are not the lines"),
+        (
+            _with_lines(lambda lines: [*lines, KeptDocument("z", "z/z/z", 0, bytes(32), b"")]),
+            "are not the lines",
+        ),
         (
             lambda snapshot: msgspec.structs.replace(snapshot, genesis=b"x"),
             "genesis cannot be read",

@@ -11,13 +11,13 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.support.ledger_harness import DAY
+from tests.support.snapshots import read_snapshot, snapshot_bytes
 from tests.unit.node.written_ledger import WrittenBench, written_day
 
 from gridpact import __version__
 from gridpact.core.codec import encode
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.ledger.kernel.proofs import ProofError, check_proof, proof_bytes, read_proof
-from gridpact.ledger.kernel.snapshots import read_snapshot, snapshot_bytes
 from gridpact.ledger.rules.keys import RulesInForce
 from gridpact.node import (
     LedgerStore,

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.output import LARGEST_SNAPSHOT_BYTES, file_bytes, progress_bar
+from gridpact.apps.cli.output import file_bytes, progress_bar
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder
 from gridpact.apps.cli.proofs.exact_text import money
 from gridpact.apps.cli.proofs.report_copies import find_copies, remove_from
@@ -114,14 +114,13 @@ def snapshot(
     Example: `gridpact ledger snapshot out/demo/ledger -o demo.snapshot`
     """
     from gridpact.ledger.kernel.blocks import record_hash
-    from gridpact.node import snapshot_ledger
+    from gridpact.node.storage.snapshot_writer import save_snapshot
 
     with progress_bar("saving the state"):
-        data, record = snapshot_ledger(ledger_folder(ledger))
-    write_atomically(output, data, OWNER_ONLY)
+        record, size = save_snapshot(ledger_folder(ledger), output)
     root = record_hash(record).hex()
     typer.echo(
-        f"wrote {output}: block {record.height}, {len(data)} bytes\n"
+        f"wrote {output}: block {record.height}, {size} bytes\n"
         f"restore it with: gridpact ledger from-snapshot {output} FOLDER --root {root}"
     )
 
@@ -172,10 +171,9 @@ def restore(
     from gridpact.ledger.kernel.blocks import record_hash
     from gridpact.node import restore_ledger
 
-    data = file_bytes(snapshot, LARGEST_SNAPSHOT_BYTES)
     expected = None if genesis is None else _genesis_of(genesis)
     with progress_bar("restoring"):
-        record = restore_ledger(data, folder, where=str(snapshot), genesis=expected, root=root)
+        record = restore_ledger(snapshot, folder, where=str(snapshot), genesis=expected, root=root)
     typer.echo(f"restored {folder}: block {record.height}, hash {record_hash(record).hex()}")
     if not root:
         typer.echo("compare this block hash with one from a source that you trust")

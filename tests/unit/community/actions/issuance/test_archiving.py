@@ -11,6 +11,7 @@ import pytest
 from pypdf import PdfReader
 from tests.support.archived_community import PERIOD, archive_november
 from tests.support.node_runs import at
+from tests.support.snapshots import read_snapshot, snapshot_bytes
 from tests.support.trading_community import day, day_file, run
 from tests.support.trading_invoices import catch_up, list_documents, trade
 from tests.unit.apps.cli.small_run import call
@@ -25,7 +26,6 @@ from gridpact.ledger.app.proof_values import open_claim
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel.blocks import read_record, record_hash
 from gridpact.ledger.kernel.proofs import ProofError, check_proof
-from gridpact.ledger.kernel.snapshots import read_snapshot, snapshot_bytes
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node.privacy.erasure import remove_closed
 from gridpact.node.privacy.export import export_participant
@@ -214,7 +214,7 @@ def test_an_audit_from_genesis_misses_nothing_but_a_deleted_row(folder):
         ("DELETE FROM private_archive WHERE key = ?", "but the state commits to"),
         ("UPDATE private_archive SET value = x'90' WHERE key = ?", "was changed"),
         ("UPDATE private_archive SET period = '2026-10' WHERE key = ?", "2026-10 has 1"),
-        ("DELETE FROM private_documents WHERE series = ? AND idx = 0", BILL),
+        ("DELETE FROM private_document_packs WHERE series = ? AND idx = 0", BILL),
     ],
 )
 def test_a_restored_ledger_has_the_archive_and_its_audit_guards_it(
@@ -265,7 +265,9 @@ def test_erasure_reaches_the_archive_and_keeps_other_proofs_and_the_totals(folde
     assert not [salt for salt in salts if salt in data]
     assert verify(prove(folder / LEDGER, BILL)).lines
     assert audit_ledger(folder / LEDGER).violations == []
-    assert open_snapshot(snapshot_ledger(folder / LEDGER)[0], "snapshot").archive
+    data, record = snapshot_ledger(folder / LEDGER)
+    assert read_snapshot(data).archive
+    assert open_snapshot(data, "snapshot").record == record
 
 
 def test_the_market_goes_on_and_rejects_readings_of_archived_days(folder):
