@@ -1,4 +1,4 @@
-"""Conservation invariants, checked from the state alone at every barrier.
+"""Conservation invariants, computed from the state alone; see also `running_balances`.
 
 The handlers preserve these sums by construction; auditors verify them independently.
 """
@@ -34,14 +34,13 @@ def escrow_residual_nano(state: State) -> int:
         for key in state.group("account")
         if isinstance(account := state.entries[key].value, Account)
     )
-    # Each slot has entries of many members, and an audit repeats this pass at every barrier.
-    get_phase = cache(partial(_get_phase, state))
-    for key, entry in state.entries.items():
+    get_phase = cache(partial(_get_phase, state))  # each slot has entries of many members
+    for key in state.entries:
         namespace, _, rest = key.partition("/")
         leaf = LEAVES[namespace]
         if leaf.held_nano is not None:
             phase = get_phase(rest.partition("/")[2]) if leaf.of_a_slot else Phase.OPEN
-            residual -= leaf.held_nano(entry.value, phase)
+            residual -= leaf.held_nano(state.entries[key].value, phase)
     return residual
 
 
@@ -79,12 +78,17 @@ def energy_residual_wh(
 
 def balance_violations(state: State) -> list[str]:
     """Return a message for each violated money, escrow or allowance balance."""
+    problems = describe_residuals(money_residual_nano(state), escrow_residual_nano(state))
+    return problems + allowance_residuals(state)
+
+
+def describe_residuals(money_nano: int, escrow_nano: int) -> list[str]:
+    """Return a message for each of the two residuals that is not 0."""
     problems = []
-    if residual := money_residual_nano(state):
-        problems.append(f"money: accounts sum to {residual} nano, not 0")
-    if residual := escrow_residual_nano(state):
+    if money_nano:
+        problems.append(f"money: accounts sum to {money_nano} nano, not 0")
+    if escrow_nano:
         problems.append(
-            f"escrow: accounts hold {residual} nano more than orders and contracts need"
+            f"escrow: accounts hold {escrow_nano} nano more than orders and contracts need"
         )
-    problems += allowance_residuals(state)
     return problems

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable
-from itertools import pairwise
+from itertools import chain, pairwise
 
 from gridpact.core.model.certificates import (
     NO_TRADE,
@@ -19,14 +19,14 @@ from gridpact.ledger.certificates.devices import LOAD, devices_by_owner, output_
 from gridpact.ledger.certificates.keys import final_slots_key, measured_key
 from gridpact.ledger.certificates.measurements import lengths_of, register_of
 from gridpact.ledger.certificates.zones import certified_market
-from gridpact.ledger.kernel import Draft, State, owner_of
+from gridpact.ledger.kernel import Draft, Entry, State, owner_of
 from gridpact.ledger.rules.interfaces import Rules
 
 
 def days_of(keys: Iterable[str]) -> list[str]:
     """Return the days whose certificates or readings are among these state entries."""
-    kinds = ("certificates", "measured", "zone-day")
-    return sorted({key.split("/")[2] for key in keys if key.partition("/")[0] in kinds})
+    prefixes = ("certificates/", "measured/", "zone-day/")
+    return sorted({key.split("/")[2] for key in keys if key.startswith(prefixes)})
 
 
 def certificate_residuals(state: State, days: Iterable[str]) -> list[str]:
@@ -66,7 +66,7 @@ def certificate_residuals(state: State, days: Iterable[str]) -> list[str]:
 
 
 def _has_closure(state: State) -> bool:
-    return any(key.startswith("closure/") for key in state.entries)
+    return bool(state.entries.list_keys("closure/"))
 
 
 def _sums_that_differ(state: State, day: str, held: dict[tuple[str, str], int]) -> list[str]:
@@ -152,27 +152,27 @@ def _beyond_sold(state: State, day: str, traded: Counter[tuple[str, int, int]]) 
     ]
 
 
-def zone_residuals(state: State) -> list[str]:
+def zone_residuals(state: State, archived: Iterable[tuple[str, Entry]] = ()) -> list[str]:
     """Return a message for each zone whose issuance does not match its certified metered energy.
 
     Over all days, certified energy must equal the certificates not withdrawn, plus the devices'
     carried remainders, minus their deficits. The check is skipped once any account has been closed.
     """
-    if _has_closure(state):
+    unit_wh = {
+        key.split("/")[2]: Draft(state, 0).require(key, Zone).scheme.certificate_wh
+        for key in state.entries.list_keys("zone/")
+    }
+    if not unit_wh or _has_closure(state):
         return []
     energy_wh: dict[str, int] = defaultdict(int)
-    unit_wh = {
-        key.split("/")[2]: entry.value.scheme.certificate_wh
-        for key, entry in state.entries.items()
-        if isinstance(entry.value, Zone)
-    }
     zones: dict[tuple[str, str], str] = {}
     for key in state.group("device"):
         device, (_, owner, name) = state.entries[key].value, key.split("/")
         if isinstance(device, Device) and device.terms.technology != LOAD:
             zones[owner, register_of(name, device)] = device.terms.zone
             energy_wh[device.terms.zone] += device.carried_wh - device.deficit_wh
-    for key, entry in state.entries.items():
+    keys = state.entries.list_keys("zone-day/") + state.entries.list_keys("measured/")
+    for key, entry in chain(archived, ((key, state.entries[key]) for key in keys)):
         if isinstance(entry.value, ZoneDay):
             zone = key.split("/")[1]
             for source in entry.value.sources:

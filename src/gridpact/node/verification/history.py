@@ -54,6 +54,7 @@ from gridpact.ledger.rules.voting import FIXED
 from gridpact.ledger.succession.types import ImportState
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
+from gridpact.node.storage.row_streams import EventCursor
 from gridpact.node.storage.rows import Base, StoredTransaction
 from gridpact.node.storage.tables import LedgerTables
 
@@ -103,6 +104,7 @@ class PublicHistory:
         """Number of stored payloads."""
         self.pruned = 0
         """Number of payloads that an envelope commits to but that are not stored."""
+        self._events = EventCursor(store, base.first)
         self._state = State([LEAVES["party"], LEAVES["metering"]])
         self._deferred: dict[str, tuple[Place, KindRule, Wire]] = {}
         """(execution order, rule, body) of each deferred transaction, by key."""
@@ -118,7 +120,7 @@ class PublicHistory:
         """Check the blocks, then compare the resulting parties and meters with the base state.
 
         Args:
-            entries: the state at the base.
+            entries: the parties, meters and rules at the base.
         """
         if RULES in entries:
             self._version = decode(RulesInForce, entries[RULES].encoded).version
@@ -187,7 +189,7 @@ class PublicHistory:
             return False
         for text in differences(where, record, self._record(height, record, rows, read)):
             self.report_violation(text)
-        events = iter(self.store.events(height))
+        events = iter(self._events.read(height))
         senders = {transaction.envelope.sender for transaction in read}
         start = {sender: self._party(sender) for sender in senders}
         good = await self._signatures(read, verifier)

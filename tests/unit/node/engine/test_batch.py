@@ -14,13 +14,13 @@ from tests.support.ledger_harness import OPERATOR, Bench, Signed, genesis_with, 
 from gridpact.core.errors import StoreError
 from gridpact.core.model import Phase, Verdict
 from gridpact.lab.workload import send
+from gridpact.ledger.app import running_balances
 from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.genesis import DEFAULT_LIMITS
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.node import LedgerStore, SimulatedKeys, audit_ledger
 from gridpact.node.engine import batch
 from gridpact.node.engine.batch import BatchEngine, BatchWallet, batch_engine
-from gridpact.node.verification import audit
 
 
 class BatchBench(Bench):
@@ -151,7 +151,9 @@ def test_the_audit_balances_every_barrier_inside_a_block(bench: BatchBench, monk
     bench.open()
     bench.walk(Phase.FINAL)
     phases = []
-    monkeypatch.setattr(audit, "energy_residual_wh", lambda *call: phases.append(call[-1].phase))
+    monkeypatch.setattr(
+        running_balances, "energy_residual_wh", lambda *call: phases.append(call[-1].phase)
+    )
     assert len(bench.finish()) == 1
     assert {Phase.CLEARED, Phase.SETTLED, Phase.FINAL} <= set(phases)
 
@@ -160,8 +162,13 @@ def test_the_audit_balances_what_follows_the_last_barrier(bench: BatchBench, mon
     bench.open()
     bench.accept(bench.register("newcomer"))  # This adds a deferred transaction to the state.
     sizes = []
-    monkeypatch.setattr(
-        audit, "balance_violations", lambda state: sizes.append(len(state.entries)) or []
-    )
+    check = running_balances.RunningBalances.check
+
+    def note_size(balances, changes, *, all_accounts):
+        if all_accounts:
+            sizes.append(len(balances._state.entries))
+        return check(balances, changes, all_accounts=all_accounts)
+
+    monkeypatch.setattr(running_balances.RunningBalances, "check", note_size)
     assert len(bench.finish()) == 1
     assert sizes[-1] == len(bench.application.state.entries) > sizes[-2]

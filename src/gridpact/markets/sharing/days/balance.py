@@ -16,7 +16,7 @@ def unbalanced_days(state: State, keys: Iterable[str]) -> list[str]:
     """
     violations = []
     for key in keys:
-        entry = state.entries.get(key)
+        entry = state.entries.get(key) if key.startswith("day/") else None
         day = entry.value if entry is not None else None
         if not isinstance(day, CommunityDay) or day.ended or day.stated:
             continue
