@@ -22,6 +22,7 @@ from gridpact.ledger.goods.books import BOOK_LEAVES
 from gridpact.ledger.kernel import Document, Entry, owner_of
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import SALT_BYTES, open_payload
+from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
 from gridpact.ledger.oversight.types import NEW_POINTS
 from gridpact.ledger.rules.keys import (
     ballot_key,
@@ -38,6 +39,7 @@ from gridpact.node.privacy.personal_data import (
     require_participant,
     transactions_about,
 )
+from gridpact.node.storage.row_streams import stream_owned
 from gridpact.node.storage.store import LedgerStore
 
 EXPORT_VERSION = 1
@@ -68,7 +70,7 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
     store = LedgerStore.open(folder, writable=False)
     try:
         with store.one_moment():
-            entries = dict(store.read_entries())
+            entries = _read_entries(store, participant)
             require_participant(entries, participant)
             tip = store.tip()
             if tip is None:
@@ -124,10 +126,18 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 },
                 "transactions": [_transaction(transaction) for transaction in about],
             }
-    except CodecError as error:
+    except (CodecError, SnapshotError) as error:
         raise StoreError(f"{folder}: {error}; run `gridpact ledger audit {folder}`") from error
     finally:
         store.close()
+
+
+def _read_entries(store: LedgerStore, participant: str) -> dict[str, Entry]:
+    """Read a participant's live and archived entries, and the public ones about all parties."""
+    entries = {row[0]: entry_of(LEAVES, *row) for row in stream_owned(store, participant)}
+    for namespace in ("party", "metering", "closure"):
+        entries.update(store.read_entries(only=namespace))
+    return entries
 
 
 def to_json_value(value: object) -> object:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -28,6 +28,7 @@ from gridpact.node.storage.tables import LedgerTables
 
 NAMED_MAX = 8
 """Maximum number of participants listed in an error message."""
+_REGISTRATIONS = (Kind.REGISTER_METER, Kind.IMPORT_STATE)
 _SHARED_KINDS = (Kind.ISSUE_CERTIFICATES, Kind.REPORT_OFFICIAL, Kind.CLEARING)
 _CHECKS = (Kind.CONFIRM_READINGS, Kind.RELEASE_READINGS)
 """Kinds whose payload has the hashes of other members' readings, which no member may receive."""
@@ -55,11 +56,11 @@ def transactions_about(
     Raises:
         StoreError: a stored envelope cannot be decoded.
     """
-    rows = list(_read(store))
-    parties = {participant, *_meters_of(store, entries, participant, rows)}
+    registrations = _read(store, store.stream_accepted(_REGISTRATIONS, 0))
+    parties = {participant, *_meters_of(store, entries, participant, registrations)}
     return [
         own
-        for own in rows
+        for own in _read(store, store.all_transactions())
         if concerns(own.envelope.sender, own.body, parties)
         or (own.envelope.kind not in _CHECKS and not parties.isdisjoint(_members_in_payload(own)))
     ]
@@ -82,7 +83,7 @@ def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]
     base = store.base()
     is_partial = base is not None and base.first > 1
     # One pass is enough, because registrations and bids precede the payloads that refer to them.
-    for own in _read(store):
+    for own in _read(store, store.all_transactions()):
         body, kind = own.body, own.envelope.kind
         parties |= _meters_of_registration(store, participant, own)
         is_own = concerns(own.envelope.sender, body, parties)
@@ -155,12 +156,12 @@ def require_participant(entries: Mapping[str, Entry], participant: str) -> None:
     raise InputError([Problem(participant, text)])
 
 
-def _read(store: LedgerTables) -> Iterator[OwnTransaction]:
-    """Decode all transactions.
+def _read(store: LedgerTables, rows: Iterable[StoredTransaction]) -> Iterator[OwnTransaction]:
+    """Decode transactions.
 
     Undecodable ones come only from a faulty proposer and concern no participant.
     """
-    for row in store.all_transactions():
+    for row in rows:
         try:
             envelope = decode(Envelope, row.envelope)
             rule = KINDS.get(envelope.kind)
@@ -179,7 +180,7 @@ def _meters_of(
     store: LedgerTables,
     entries: Mapping[str, Entry],
     participant: str,
-    rows: list[OwnTransaction],
+    rows: Iterable[OwnTransaction],
 ) -> set[str]:
     """Return the meters that the participant has or had."""
     meter_ids: set[str] = set()

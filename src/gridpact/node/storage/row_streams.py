@@ -1,4 +1,4 @@
-"""Queries that read a large table one row at a time, for audits."""
+"""Queries that read a large table one row at a time, for audits and exports."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def stream_state(store: LedgerTables, table: str) -> Iterator[tuple[str, bytes, 
 
 def stream_archive(store: LedgerTables, skipped: Collection[str] = ()) -> Iterator[ArchivedEntry]:
     """Yield the archived entries by period and index, except for those of some periods."""
-    if not list(store.stream_rows("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE)):
+    if not _has_archive(store):
         return
     # Only the keys are sorted, or SQLite would copy all values into a temporary file.
     marks = ", ".join("?" * len(skipped))
@@ -28,6 +28,19 @@ def stream_archive(store: LedgerTables, skipped: Collection[str] = ()) -> Iterat
     for (key,) in store.stream_rows(query, *skipped):
         for row in store.stream_rows("SELECT * FROM private_archive WHERE key = ?", key):
             yield ArchivedEntry(*row)
+
+
+def stream_owned(store: LedgerTables, owner: str) -> Iterator[tuple[str, bytes, bytes]]:
+    """Yield key, salt and value of an owner's live and archived entries, unless they are erased."""
+    rows = "SELECT key, x'', value FROM state UNION ALL SELECT * FROM private_state"
+    if _has_archive(store):
+        rows += " UNION ALL SELECT key, salt, value FROM private_archive WHERE erased = x''"
+    is_owned = "substr(key || '/', instr(key, '/'), length(?1)) = ?1"
+    return store.stream_rows(f"SELECT * FROM ({rows}) WHERE {is_owned}", f"/{owner}/")  # noqa: S608
+
+
+def _has_archive(store: LedgerTables) -> bool:
+    return bool(list(store.stream_rows("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE)))
 
 
 class EventCursor:
