@@ -26,6 +26,7 @@ from gridpact.node.privacy.erasure import delete_rows
 from gridpact.node.privacy.personal_data import scan_payloads
 from gridpact.node.storage.errors import store_errors
 from gridpact.node.storage.store import DATABASE, LedgerStore, delete_cache
+from gridpact.node.verification.audit_checkpoint import discard_audit
 
 ERASED = "erased.json"
 """File in a ledger's folder that lists the members whom this validator has erased."""
@@ -95,6 +96,7 @@ class Eraser:
             return False  # the block with the request is executed, but not stored yet
         if members := heights.keys() - self._deleted:
             await self._delete(store, members)
+        discard_audit(store.folder)
         # The store is truncated first, because a reader that began earlier could refill the cache.
         if store is not self._engine.store or not store.truncate_log(READER_WAIT_MS):
             return False

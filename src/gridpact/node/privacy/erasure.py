@@ -8,7 +8,7 @@ leaves a ledger that passes an audit, and repeating the command completes the er
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,6 +23,7 @@ from gridpact.ledger.allowances.types import AllowanceHolding
 from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.kernel import Account, Document, Entry, account_key, owner_of
 from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.kernel.entries import Entries
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.keys import CLOCK, closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind, MovePhase
@@ -42,6 +43,7 @@ from gridpact.node.transactions.signing import (
     number_transactions,
     sign_transaction,
 )
+from gridpact.node.verification.audit_checkpoint import discard_audit
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,12 +114,12 @@ def _require_own_blocks(store: LedgerStore) -> None:
         raise InputError([Problem(str(store.folder), text)])
 
 
-def _operator(entries: dict[str, Entry], keys: SimulatedKeys, seed: int) -> tuple[str, bytes]:
+def _operator(entries: Entries, keys: SimulatedKeys, seed: int) -> tuple[str, bytes]:
     """Return an operator whose key is derived from the seed, and its signing key."""
     operators = [
-        (name.partition("/")[2], entry.value.public_key)
-        for name, entry in sorted(entries.items())
-        if isinstance(entry.value, Party) and Role.OPERATOR in Role(entry.value.roles)
+        (owner_of(key), value.public_key)
+        for key in entries.list_keys("party/")
+        if isinstance(value := entries[key].value, Party) and Role.OPERATOR in Role(value.roles)
     ]
     for party, public_key in operators:
         public, signing = keys.pair(party)
@@ -134,7 +136,12 @@ def _close(
     store: LedgerStore, application: Application, participant: str, operator: str, key: bytes
 ) -> int:
     """Commit a block that closes the account; return the number of personal entries removed."""
-    before = application.state.entries.copy()
+    entries = application.state.entries
+    before = {
+        name: entries[name]
+        for name in entries
+        if name == CLOCK or name.startswith("slot/") or f"/{participant}/" in f"{name}/"
+    }
     clock, party = before[CLOCK].value, application.party(operator)
     invariant(
         isinstance(clock, Clock) and party is not None, "the state lacks the clock or the operator"
@@ -176,8 +183,10 @@ def final_slot(entries: Mapping[str, Entry]) -> tuple[str, int]:
     """Return the market and start of the latest final slot, for a no-op phase change to name."""
     final = [
         (int(key.split("/")[2]), key.split("/")[1])
-        for key, entry in entries.items()
-        if isinstance(entry.value, SlotState) and entry.value.phase == Phase.FINAL
+        for key in entries
+        if key.startswith("slot/")
+        and isinstance(slot := entries[key].value, SlotState)
+        and slot.phase == Phase.FINAL
     ]
     if not final:
         text = "no slot is final yet, so there is no barrier at which anything could take effect"
@@ -221,22 +230,21 @@ def _remove(
 ) -> Forgotten:
     """Delete the participant's rows, then wipe their bytes from the files."""
     payloads = [seq for seq in scan_payloads(store, participant) if seq is not None]
-    documents = _read_documents(store, participant)
-    in_base = [
-        key
-        for key, (table, _, _) in store.state_rows("base_state").items()
-        if table == "private_base_state" and owner_of(key) == participant
-    ]
+    documents = sum(1 for _ in _read_documents(store, participant))
+    base_keys = store.stream_rows("SELECT key FROM private_base_state")
+    # A list, because a cursor that stays open would keep the database from being rewritten.
+    in_base = [key for (key,) in base_keys if owner_of(key) == participant]
     already = not (payloads or documents or in_base)
     if not already:
         delete_rows(store, participant, payloads)
+    discard_audit(store.folder)
     store.wipe()
     return Forgotten(
         participant,
         already,
         application.height,
         len(payloads),
-        len(documents),
+        documents,
         removed_entries,
         store.annual_totals(participant),
     )
@@ -254,11 +262,13 @@ def delete_rows(store: LedgerStore, participant: str, payloads: list[int]) -> No
     store.forget(ErasureScope(participant, payloads, totals), tip)
 
 
-def _read_documents(store: LedgerStore, participant: str) -> list[Document]:
-    return [line for series in store.series_of(participant) for line in store.documents(series)]
+def _read_documents(store: LedgerStore, participant: str) -> Iterator[Document]:
+    return (line for series in store.series_of(participant) for line in store.documents(series))
 
 
-def _annual_totals(store: LedgerStore, documents: list[Document]) -> dict[str, dict[LineKind, int]]:
+def _annual_totals(
+    store: LedgerStore, documents: Iterable[Document]
+) -> dict[str, dict[LineKind, int]]:
     """Sum bill lines by calendar year of the billing day and by kind, in nano-currency.
 
     The lines are read instead of the bills, because only they remain after an account is closed.

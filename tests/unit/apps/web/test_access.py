@@ -201,6 +201,8 @@ class Server:
         return self.offered.get(route) or Request(path, {}, {})
 
     def read_files(self):
+        if self.site is not None:  # A visit may have started the daily audit.
+            self.site.folder.audits.wait(HANG_S)
         # Readers write to the history, which is a cache, and to SQLite's shared memory.
         paths = (path for path in self.folder.rglob("*") if path.is_file())
         return {

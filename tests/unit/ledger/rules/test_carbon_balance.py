@@ -30,7 +30,7 @@ from gridpact.core.model import (
 )
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules import carbon_allocation
-from gridpact.ledger.rules.carbon_balance import SUMMED, carbon_residuals
+from gridpact.ledger.rules.carbon_balance import SUMMED, CarbonBalance, carbon_residuals
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import carbon_key, carbon_store_key, slot_carbon_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
@@ -230,3 +230,12 @@ def test_mutant_handler_is_detected(
     twin(monkeypatch)
     with pytest.raises(AssertionError, match=said):
         play(bench)
+
+
+@pytest.mark.parametrize("key", [FIRST, carbon_key("ann", DAY)])
+def test_a_running_balance_follows_changes(bench: Bench, key: str) -> None:
+    balance = CarbonBalance(bench.application.state)
+    assert balance.find_violations() == []
+    tamper(bench, key, charged_ug=5)
+    balance.note_changes([key])
+    assert balance.find_violations() == balance.find_violations() == audit_carbon(bench) != []

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from threading import Event, Lock, Thread
 
@@ -15,17 +13,11 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.office import LEDGER
 from gridpact.core.errors import GridpactError
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
-from gridpact.node.verification.audit import audit_ledger
+from gridpact.node.verification.audit_process import audit_in_child
 
 FILE = "last-audit.json"
 INTERVAL_S, RETRY_S = SECONDS_PER_DAY, SECONDS_PER_HOUR
 """Time after which an automatic audit follows a finished audit, and an unfinished one."""
-WORK_S, PAUSE_S = 0.05, 0.1
-"""An automatic audit works and pauses in turns, because it shares the interpreter with pages."""
-
-
-class _AuditInterruptedError(Exception):
-    """An automatic audit makes way for more important work."""
 
 
 class AuditResult(msgspec.Struct, frozen=True):
@@ -39,6 +31,8 @@ class AuditResult(msgspec.Struct, frozen=True):
     violations: list[str]
     base: int = 0
     """Height up to which blocks could not be replayed; 0 if the audit began at the genesis."""
+    since: int = 0
+    """Height up to which earlier audits replayed the blocks; 0 for a full audit."""
 
 
 class AuditRunner:
@@ -51,7 +45,6 @@ class AuditRunner:
         self._starting = Lock()
         self._is_automatic, self._is_cancelled = False, Event()
         self._attempted_s: int | None = None
-        self._resumed_s = 0.0
         self.progress = (0, 0)
         """Replayed and total number of blocks; the total is 0 until it is known."""
         self.last: AuditResult | None = None
@@ -64,18 +57,19 @@ class AuditRunner:
         return self._thread is not None and self._thread.is_alive()
 
     def start(self, now_s: Callable[[], int]) -> None:
-        """Start an audit. If one is running already, it continues at full speed."""
+        """Start a full audit, in place of a running automatic one."""
         with self._starting:
-            self._is_automatic = False
+            if self._is_automatic:
+                self.cancel()
             if not self.is_running:
-                self._start_thread(now_s, bool)
+                self._is_automatic = False
+                self._start_thread(now_s)
 
     def start_if_due(self, now_s: Callable[[], int], is_busy: Callable[[], bool]) -> None:
         """Start an automatic audit if the last one is a day old. Any visitor may cause this call.
 
         Args:
-            is_busy: whether the office is writing. The audit then gives up, because its snapshot
-                would keep an erasure from emptying the ledger's log.
+            is_busy: whether the office is writing. The audit then starts later.
         """
         with self._starting:
             # A time in the future comes from a wrong clock, and must not end the audits.
@@ -83,19 +77,19 @@ class AuditRunner:
             was_tried = self._attempted_s is not None and abs(now_s() - self._attempted_s) < RETRY_S
             if not (self.is_running or is_recent or was_tried or is_busy()):
                 self._is_automatic, self._attempted_s = True, now_s()
-                self._start_thread(now_s, is_busy)
+                self._start_thread(now_s)
 
-    def cancel_automatic(self) -> None:
-        """End a running automatic audit without a result, and wait until it has ended."""
-        if self._is_automatic and self._thread is not None:
+    def cancel(self) -> None:
+        """End a running audit without a result, and wait until it has ended."""
+        if self._thread is not None:
             self._is_cancelled.set()
             self._thread.join()
 
-    def _start_thread(self, now_s: Callable[[], int], is_busy: Callable[[], bool]) -> None:
-        self.progress, self._resumed_s = (0, 0), time.monotonic()
+    def _start_thread(self, now_s: Callable[[], int]) -> None:
+        self.progress = (0, 0)
         self._is_cancelled.clear()
         # A daemon thread is safe, because nothing important is lost if the server stops.
-        self._thread = Thread(target=self._run, args=(now_s, is_busy), name="audit", daemon=True)
+        self._thread = Thread(target=self._run, args=(now_s,), name="audit", daemon=True)
         self._thread.start()
 
     def wait(self, seconds: float) -> None:
@@ -103,26 +97,28 @@ class AuditRunner:
         if self._thread is not None:
             self._thread.join(seconds)
 
-    def _run(self, now_s: Callable[[], int], is_busy: Callable[[], bool]) -> None:
-        try:
-            progress = partial(self._report_progress, is_busy)
-            audit = audit_ledger(self._folder / LEDGER, progress=progress)
-            counts, record = (audit.height, audit.transactions), audit.record_hash
-            violations, base = audit.violations, audit.base_height
-        except _AuditInterruptedError:
+    def _run(self, now_s: Callable[[], int]) -> None:
+        has_failed = self.last is not None and bool(self.last.violations)
+        audit = audit_in_child(
+            self._folder / LEDGER,
+            now_s() // SECONDS_PER_DAY,
+            self._report_progress,
+            self._is_cancelled.is_set,
+            is_full=has_failed or not self._is_automatic,
+        )
+        if audit is None:
             return
-        except GridpactError as error:  # The ledger is missing, or of a later version.
-            counts, record, violations, base = (0, 0), "", str(error).splitlines(), 0
-        self.last = AuditResult(now_s(), *counts, record, violations, base)
+        self.last = AuditResult(
+            now_s(),
+            audit.height,
+            audit.transactions,
+            audit.record_hash,
+            audit.violations,
+            audit.base_height,
+            audit.since_height,
+        )
         with suppress(GridpactError):  # On a full disk, the page still has the result.
             write_list(self._folder / FILE, [self.last])
 
-    def _report_progress(self, is_busy: Callable[[], bool], done: int, total: int) -> None:
+    def _report_progress(self, done: int, total: int) -> None:
         self.progress = (done, total)
-        if not self._is_automatic:
-            return
-        if done < total and time.monotonic() - self._resumed_s > WORK_S:
-            self._is_cancelled.wait(PAUSE_S)
-            self._resumed_s = time.monotonic()
-        if self._is_cancelled.is_set() or is_busy():
-            raise _AuditInterruptedError

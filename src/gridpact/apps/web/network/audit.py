@@ -70,7 +70,7 @@ def render_audit(request: WebRequest) -> Response[Any]:
 async def start_audit(request: WebRequest) -> Redirect:
     """Start an audit of the ledger."""
     context = get_context(request)
-    context.folder.audits.start(context.site.now_s)
+    await asyncio.to_thread(context.folder.audits.start, context.site.now_s)
     return redirect(request, DETAILS if get_form(request).read_flag("details") else PATH)
 
 
@@ -97,7 +97,7 @@ async def schedule_audits(app: Litestar) -> AsyncIterator[None]:
         yield
     finally:
         task.cancel()
-        await asyncio.to_thread(app.state.site.folder.audits.cancel_automatic)
+        await asyncio.to_thread(app.state.site.folder.audits.cancel)
 
 
 @get(f"{PATH}/ledger.zip", guards=_GUARDS, sync_to_thread=True)

@@ -21,9 +21,6 @@ from gridpact.community.views.elections import read_election
 from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.rules.terms import is_real_market
 
-FIRST_AUDIT_WAIT_S = 0.3
-"""Time for which the page waits for an audit when there is no earlier result to show."""
-
 
 @get("/network")
 async def show_ledger(request: WebRequest) -> Response[Any]:
@@ -49,8 +46,6 @@ def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
     context = get_context(request)
     folder, zone = context.folder, context.now.tzinfo
     audit.start_audit_if_due(context.site)
-    if folder.audits.last is None:
-        folder.audits.wait(FIRST_AUDIT_WAIT_S)
     shows_everything, anchor = folder.history.shows_everything, _read_anchor(context)
     anchored_height = anchor.latest.height if anchor and anchor.latest else 0
     with folder.read_ledger() as view:

@@ -82,7 +82,7 @@ def test_a_changed_ledger_fails_the_audit(tmp_path):
     with clicking(office.folder) as client:
         assert "Last audit Failed" in words_of(client.get("/network/details"))
         assert 'role="alert"' in client.get("/network").text
-        page = words_of(client.get("/record/details"))
+        page = words_of(ended(client, client.get("/record/details")))
     assert audits.last.violations[0] in page
     assert "Debits equal credits" not in page
 

@@ -20,13 +20,13 @@ def community(tmp_path):
 @pytest.fixture
 def replays(monkeypatch):
     """The ledgers that have been replayed."""
-    ledgers, replay = [], audits.audit_ledger
+    ledgers, replay = [], audits.audit_in_child
 
-    def count(ledger, **options):
+    def count(ledger, *arguments, **options):
         ledgers.append(ledger)
-        return replay(ledger, **options)
+        return replay(ledger, *arguments, **options)
 
-    monkeypatch.setattr(audits, "audit_ledger", count)
+    monkeypatch.setattr(audits, "audit_in_child", count)
     return ledgers
 
 
@@ -59,13 +59,18 @@ def test_the_audit_is_repeated_after_a_day(community):
     for now_s, ended_s in ((5, 5), (INTERVAL_S, 5), (INTERVAL_S + 5, INTERVAL_S + 5)):
         run_if_due(runner, now_s)
         assert runner.last.ended_s == ended_s
+    assert runner.last.since == runner.last.blocks > 0
+    runner.start(lambda: 0)  # An auditor's request replays everything.
+    runner.wait(HANG_S)
+    assert runner.last.since == 0
 
 
-def test_the_audit_gives_way_to_the_office_and_is_tried_again_later(community, replays):
+def test_the_audit_waits_for_the_office_and_a_stopped_one_is_tried_again(community, replays):
     runner = AuditRunner(community)
     run_if_due(runner, 0, lambda: True)
     assert not replays
-    run_if_due(runner, 0, lambda: bool(replays))
+    runner.start_if_due(lambda: 0, bool)
+    runner.cancel()
     run_if_due(runner, RETRY_S - 1)
     assert (len(replays), runner.last) == (1, None)
     run_if_due(runner, RETRY_S)

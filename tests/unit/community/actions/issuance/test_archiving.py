@@ -33,6 +33,8 @@ from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.snapshot import open_snapshot, restore_ledger, snapshot_ledger
 from gridpact.node.storage.store import DATABASE
 from gridpact.node.verification.audit import audit_ledger
+from gridpact.node.verification.audit_checkpoint import CHECKPOINT, create_draft
+from gridpact.node.verification.audit_daily import SLICES, audit_daily
 from gridpact.node.verification.prover import prove_state
 from gridpact.operations.view import read_ledger
 
@@ -226,6 +228,17 @@ def test_a_restored_ledger_has_the_archive_and_its_audit_guards_it(
     assert verify(prove(ledger, BILL)) == verify(prove(folders[0] / LEDGER, BILL))
     execute(ledger, statement, BILL)
     assert text in " ".join(audit_ledger(ledger).violations)
+
+
+def test_the_daily_audit_continues_across_archiving_and_rechecks_the_archive(folders, folder):
+    ledger = folder / LEDGER
+    for number, audited in ((0, folders[0] / LEDGER), (SLICES, ledger), (SLICES + 1, ledger)):
+        draft = create_draft(ledger)
+        report = audit_daily(audited, draft, number)
+        assert (report.violations, report.since_height > 0) == ([], number > 0)
+        draft.replace(draft.with_name(CHECKPOINT))
+    execute(ledger, "DELETE FROM private_archive WHERE key = ?", SLOT)
+    assert not audit_daily(ledger, None, 2 * SLICES + 1).ok
 
 
 def test_a_damaged_archive_is_neither_proved_nor_passed_on(folder):
