@@ -26,7 +26,7 @@ SHIPPED := .venv/shipped
 DEBIAN_ROOT ?= .venv/debian
 # Options of dpkg-deb for a package that is only tried. A release uses xz, which takes minutes.
 COMPRESSION ?= -Zzstd -z1
-.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden interface findings pictures translations cometbft ethereum constraints try-oldest package try-package release try-release clean
+.PHONY: demo test test-list test-services test-rest test-others test-all test-home test-long lint check bench compare-speed compare-office fuzz mutants explore office kill chaos sim golden reference pictures translations cometbft ethereum constraints try-oldest package try-package release try-release clean
 
 # Without bytecode, every test worker and every validator would compile its modules again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -85,11 +85,8 @@ sim: .venv/.run           ## all protocols under faults; SEEDS=0:2000 for more
 	for kind in raft weighted-raft flexible-raft pbft improved-pbft sdbft score-dpos ea-dpos dpos chains seats; do $(BIN)/gridpact lab consensus $$kind --seeds $(SEEDS) || exit 1; done
 golden: .venv/.test       ## rewrite the golden files; read the diff before committing it
 	$(BIN)/python -m pytest tests/golden --update-golden $(ARGS)
-interface: .venv/.test    ## rewrite public-interface.md and python-actions.md in docs/reference
-	$(BIN)/python -m tests.released.interface_page
-	$(BIN)/python tools/write_actions.py
-findings:                 ## rewrite docs/reference/findings.md from the source
-	$(PYTHON) tools/write_findings.py
+reference: .venv/.test    ## rewrite all generated text in docs/reference from the source
+	$(BIN)/python -m tools.reference
 pictures: .venv/.test     ## redraw docs/pictures from the code and the running product; needs chromium
 	$(BIN)/python tools/draw_diagrams.py
 	$(BIN)/python tools/take_screenshots.py

@@ -22,6 +22,7 @@ from tests.test_folder_layers import LAYERS as FOLDER_LAYERS
 from tests.test_office_architecture import RANKS as OFFICE_RANKS
 from tests.unit.apps.cli.small_run import call, write_scenario
 from tests.unit.community.banking.books import COMMUNITY, document, member
+from tools.reference import actions, findings
 from tools.reference.pages import FOLDER, regenerate_parts
 
 from gridpact.apps.manual.parser import read_page
@@ -152,14 +153,12 @@ def test_regenerating_replaces_stale_text_and_keeps_the_prose():
 
 def test_the_page_of_actions_is_up_to_date():
     page = (ROOT / "docs/reference/python-actions.md").read_text("utf-8")
-    format_page = runpy.run_path(str(ROOT / "tools" / "write_actions.py"))["format_page"]
-    assert page == format_page(), "Run `make interface`."
+    assert page == actions.format_page(), "Run `make reference`."
 
 
 def test_the_page_of_findings_is_up_to_date():
     page = (ROOT / "docs/reference/findings.md").read_text("utf-8")
-    format_page = runpy.run_path(str(ROOT / "tools" / "write_findings.py"))["format_page"]
-    assert page == format_page(), "Run `make findings`."
+    assert page == findings.format_page(), "Run `make reference`."
 
 
 @pytest.mark.parametrize(

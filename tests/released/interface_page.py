@@ -1,4 +1,4 @@
-"""Writer of the tables in `docs/reference/public-interface.md`, which `make interface` runs."""
+"""Writer of the tables in `docs/reference/public-interface.md`, which `make reference` runs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 
 from tests.released.names import PAGE, read_names
 from tests.released.recordings import list_releases
-from tests.released.surface import Section, Surface, read_surface
+from tests.released.surface import Section, Surface
 
 from gridpact.core.version import __version__
 
@@ -108,7 +108,3 @@ def format_page(current: Surface) -> str:
         f"{head}|---|---|---|\n{''.join(rows)}{text}"
         for head, rows, text in zip(rest[::2], tables, rest[1::2], strict=True)
     )
-
-
-if __name__ == "__main__":
-    PAGE.write_text(format_page(read_surface()), "utf-8")

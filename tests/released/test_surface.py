@@ -10,8 +10,7 @@ from tests.released.interface_page import format_page, format_rows, read_record
 from tests.released.names import PAGE
 from tests.released.recordings import list_recordings
 from tests.released.surface import find_command, list_flags, read_surface
-
-from gridpact.apps.manual.generated.http_api import describe_routes
+from tools.reference.http_api import describe_routes
 
 
 @pytest.fixture(scope="module")
@@ -76,4 +75,4 @@ def test_an_item_is_listed_under_its_first_release():
 
 def test_the_page_is_up_to_date(current):
     page = PAGE.read_text("utf-8")
-    assert page.splitlines() == format_page(current).splitlines(), "Run `make interface`."
+    assert page.splitlines() == format_page(current).splitlines(), "Run `make reference`."

@@ -1,9 +1,24 @@
 """Rewrite the generated text in `docs/reference`; `make reference` runs this module."""
 
+from pathlib import Path
+
+from tests.released import interface_page
+from tests.released.surface import read_surface
+from tools.reference import actions, findings
 from tools.reference.pages import FOLDER, regenerate_parts
 
-for path in sorted(FOLDER.glob("*.md")):
-    stored = path.read_text("utf-8")
-    if (current := regenerate_parts(stored)) != stored:
-        path.write_text(current, "utf-8")
+
+def update_page(path: Path, text: str) -> None:
+    """Write a page and print its name, if its text has changed."""
+    if text != path.read_text("utf-8"):
+        path.write_text(text, "utf-8")
         print(f"rewrote {path.name}")
+
+
+if __name__ == "__main__":
+    for page in sorted(FOLDER.glob("*.md")):
+        update_page(page, regenerate_parts(page.read_text("utf-8")))
+    update_page(actions.PAGE, actions.format_page())
+    update_page(findings.PAGE, findings.format_page())
+    # This page comes last, because it lists the Python names that the other pages mention.
+    update_page(interface_page.PAGE, interface_page.format_page(read_surface()))

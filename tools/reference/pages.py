@@ -6,18 +6,18 @@ import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from typer.main import get_command
-
-from gridpact.apps.cli import app
-from gridpact.apps.manual.generated import fields, meter_formats, scenario, transactions
-from gridpact.apps.manual.generated.commands import describe_commands
-from gridpact.apps.manual.generated.http_api import describe_routes
-from gridpact.apps.manual.generated.python_api import describe_member_client, describe_python_api
-from gridpact.apps.manual.generated.settings import (
+from tools.reference import fields, meter_formats, scenario, transactions
+from tools.reference.commands import describe_commands
+from tools.reference.http_api import describe_routes
+from tools.reference.python_api import describe_member_client, describe_python_api
+from tools.reference.settings import (
     describe_community_settings,
     describe_instructions,
     describe_meter_settings,
 )
+from typer.main import get_command
+
+from gridpact.apps.cli import app
 
 FOLDER = Path(__file__).resolve().parents[2] / "docs" / "reference"
 _START = re.compile(r"^(<!-- generated: (.+) -->)$", re.MULTILINE)

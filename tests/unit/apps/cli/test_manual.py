@@ -110,7 +110,7 @@ def test_every_option_and_setting_has_a_description(topic):
 
 
 def test_http_reference_has_every_api_route():
-    """If this fails, add the new route's part to apps/manual/generated/http_api.py."""
+    """If this fails, add the new route's part to tools/reference/http_api.py."""
     modules = (Path(gridpact.__file__).parent / "apps" / "web").rglob("*.py")
     routes = sum(path.read_text("utf-8").count("include_in_schema=True") for path in modules)
     assert call("manual", "http-api").out.count("\n## ") == routes > 0

@@ -11,12 +11,12 @@ from zipfile import ZipFile
 
 import pytest
 from tests.unit.apps.cli.small_run import call
+from tools.reference.commands import describe_commands
 from typer.main import get_command
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.office import bank
 from gridpact.apps.cli.tree import MOVED, PAY_ACTIONS, ROOT, list_former_spellings
-from gridpact.apps.manual.generated.commands import describe_commands
 from gridpact.community.actions import payments
 
 REPOSITORY = Path(__file__).parents[4]

@@ -7,12 +7,17 @@ from collections.abc import Callable, Iterator
 from functools import cached_property
 from typing import Any
 
-from gridpact.apps.manual.generated.fields import format_fields
-from gridpact.apps.manual.generated.markdown import (
+from tools.reference.fields import format_fields
+from tools.reference.markdown import (
     format_docstring,
     format_table,
     read_field_docstrings,
 )
+
+from gridpact.apps import api
+from gridpact.apps.client.contracts import Contracts
+from gridpact.apps.client.member import MemberClient
+from gridpact.apps.client.messages import Account
 
 _LINE_LENGTH_MAX = 60
 """Longer signatures are shown with one parameter per line."""
@@ -20,8 +25,6 @@ _LINE_LENGTH_MAX = 60
 
 def describe_python_api() -> Iterator[str]:
     """Yield the Markdown blocks of all public functions, then of all public classes."""
-    from gridpact.apps import api  # needs optional packages
-
     # The top-level package re-exports all of these but `choose_scenario`.
     names = (name for name in api.__all__ if name != "choose_scenario")
     for name in sorted(names, key=lambda name: name[0].isupper()):
@@ -36,10 +39,6 @@ def describe_python_api() -> Iterator[str]:
 
 def describe_member_client() -> Iterator[str]:
     """Yield the Markdown blocks of the member's client and of the account that it returns."""
-    from gridpact.apps.client.contracts import Contracts
-    from gridpact.apps.client.member import MemberClient
-    from gridpact.apps.client.messages import Account
-
     yield "## `gridpact.MemberClient`"
     yield from _describe_class(MemberClient)
     yield "## `Account`"

@@ -8,8 +8,7 @@ from typing import Any
 
 import msgspec
 from msgspec import inspect as types
-
-from gridpact.apps.manual.generated.markdown import format_table, read_field_docstrings
+from tools.reference.markdown import format_table, read_field_docstrings
 
 _SCALARS: dict[type, str] = {
     types.AnyType: "any value",

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from itertools import groupby
 from typing import Any
 
-from gridpact.apps.manual.generated.markdown import format_table
+from tools.reference.markdown import format_table
 
 
 def describe_commands(cli: Any) -> Iterator[str]:

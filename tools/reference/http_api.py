@@ -6,8 +6,16 @@ from collections.abc import Iterator
 from types import SimpleNamespace
 from typing import Any, get_type_hints
 
-from gridpact.apps.manual.generated.fields import format_fields
-from gridpact.apps.manual.generated.markdown import format_docstring
+from tools.reference.fields import format_fields
+from tools.reference.markdown import format_docstring
+
+from gridpact.apps.web.api.contracts import contracts_api
+from gridpact.apps.web.api.device import DEVICE_API
+from gridpact.apps.web.api.household import HOUSEHOLD_API
+from gridpact.apps.web.api.ledger import ledger_api
+from gridpact.apps.web.api.member import member_api
+from gridpact.apps.web.demo.routes import build_demo_parts
+from gridpact.apps.web.parent_chain import PARENT_CHAIN
 
 
 def describe_routes() -> Iterator[str]:
@@ -26,15 +34,6 @@ def describe_routes() -> Iterator[str]:
 
 
 def _list_handlers() -> list[Any]:
-    # Imported here, because the web app needs optional packages.
-    from gridpact.apps.web.api.contracts import contracts_api
-    from gridpact.apps.web.api.device import DEVICE_API
-    from gridpact.apps.web.api.household import HOUSEHOLD_API
-    from gridpact.apps.web.api.ledger import ledger_api
-    from gridpact.apps.web.api.member import member_api
-    from gridpact.apps.web.demo.routes import build_demo_parts
-    from gridpact.apps.web.parent_chain import PARENT_CHAIN
-
     # The handlers are only inspected, never called, so they need no ledger and no market.
     absent: Any = SimpleNamespace(is_demo=True)
     parts = [

@@ -1,6 +1,6 @@
-"""Write `docs/reference/findings.md` from the source; `make findings` runs this script.
+"""Generate `docs/reference/findings.md` from the source.
 
-The script imports nothing of gridpact. It finds the calls that create a finding, and follows their
+This module imports nothing of gridpact. It finds the calls that create a finding, and follows their
 arguments through assignments and functions to the literal codes, levels and messages.
 """
 
@@ -15,12 +15,12 @@ from functools import cache
 from itertools import pairwise
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 SOURCE = ROOT / "src" / "gridpact"
 PAGE = ROOT / "docs" / "reference" / "findings.md"
 FOLDERS = ("community", "node/client")
 HEAD = """\
-<!-- generated from the source by `make findings` -->
+<!-- generated from the source by `make reference` -->
 # Findings and their codes
 
 This page lists the code and level of each check in a community's office.
@@ -287,7 +287,3 @@ def format_page() -> str:
         for code in sorted(levels)
     )
     return HEAD + "".join(f"| {' | '.join(row)} |\n" for row in rows)
-
-
-if __name__ == "__main__":
-    PAGE.write_text(format_page(), "utf-8")

@@ -1,4 +1,4 @@
-"""Write `docs/reference/python-actions.md` from the actions; `make interface` runs this script."""
+"""Generate `docs/reference/python-actions.md` from the actions."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
-from gridpact.apps.manual.generated.markdown import format_docstring, read_field_docstrings
+from tools.reference.markdown import format_docstring, read_field_docstrings
+
 from gridpact.community.actions.types import DirectAction
 
-PAGE = Path(__file__).resolve().parent.parent / "docs" / "reference" / "python-actions.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "reference" / "python-actions.md"
 HEAD = """\
-<!-- generated from the source by `make interface` -->
+<!-- generated from the source by `make reference` -->
 # Actions of a community
 
 [`gridpact.Community`](python-community.md) plans and applies these actions. Each heading is a
@@ -84,7 +85,3 @@ def format_page() -> str:
         for name in names.split():
             blocks += describe_action(resolve_name(f"gridpact.community.actions.{module}:{name}"))
     return "\n\n".join(filter(None, blocks)) + "\n"
-
-
-if __name__ == "__main__":
-    PAGE.write_text(format_page(), "utf-8")

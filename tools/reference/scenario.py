@@ -7,7 +7,9 @@ from collections.abc import Iterator
 from importlib import resources
 from typing import Any
 
-from gridpact.apps.manual.generated.markdown import format_table
+from tools.reference.markdown import format_table
+
+from gridpact.energy.tables.toml_table import short_name
 
 _MAXIMUM = 2**31 - 1
 """Upper bound of most integers, which the page states once instead of in every row."""
@@ -21,8 +23,6 @@ def describe_keys(path: str = "", market: str | None = None) -> Iterator[str]:
         path: the table's dotted name; empty for the top level.
         market: selects the keys that only this market takes, instead of the common ones.
     """
-    from gridpact.energy.tables.toml_table import short_name
-
     file = resources.files("gridpact").joinpath("data", "scenario.schema.json")
     table = json.loads(file.read_text(encoding="utf-8"))
     for name in filter(None, path.split(".")):

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from gridpact.apps.manual.generated.fields import format_fields
-from gridpact.apps.manual.generated.markdown import format_table
+from tools.reference.fields import format_fields
+from tools.reference.markdown import format_table
+
 from gridpact.energy.metering.profile import ColumnRule, FormatProfile, Role
 
 

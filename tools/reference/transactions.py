@@ -5,18 +5,19 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from gridpact.apps.manual.generated.fields import list_fields
-from gridpact.apps.manual.generated.markdown import (
+from tools.reference.fields import list_fields
+from tools.reference.markdown import (
     format_docstring,
     format_table,
     read_field_docstrings,
 )
-from gridpact.core.model import Role, Verdict
 
-if TYPE_CHECKING:
-    from gridpact.ledger.rules.interfaces import KindRule
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.app.transaction_types import KINDS, LEAVES
+from gridpact.ledger.rules.interfaces import KindRule
+from gridpact.ledger.rules.kinds import Kind
 
 _REJECTIONS = "Rejections:"
 _REFERENCE = re.compile(r"those of `(\w+)`")
@@ -68,8 +69,6 @@ def describe_result_codes() -> Iterator[str]:
 
 def describe_state_keys() -> Iterator[str]:
     """Yield a table of the state's namespaces, with the summary of each value's type."""
-    from gridpact.ledger.app.transaction_types import LEAVES  # loads all markets
-
     rows = []
     for name, leaf in sorted(LEAVES.items()):
         summary = format_docstring(leaf.wire_type).partition("\n\n")[0]
@@ -78,10 +77,6 @@ def describe_state_keys() -> Iterator[str]:
 
 
 def _list_kinds() -> list[tuple[int, str, KindRule]]:
-    # Imported here, so that the other pages do not load the ledger and all markets.
-    from gridpact.ledger.app.transaction_types import KINDS
-    from gridpact.ledger.rules.kinds import Kind
-
     return [(tag, Kind(tag).name.lower(), rule) for tag, rule in sorted(KINDS.items())]
 
 
