@@ -15,18 +15,6 @@ from gridpact.ledger.kernel.trees import EMPTY_TREE, Frontier
 from gridpact.ledger.rules.keys import closure_key
 
 
-def open_archive(
-    state: Mapping[str, Entry], rows: Iterable[ArchivedEntry], report: Callable[[str], None]
-) -> dict[str, Entry]:
-    """Return the archived entries that are not erased, after checking all against the state.
-
-    Args:
-        report: called with each problem; the entries are complete only if there was none.
-    """
-    ordered = sorted(rows, key=lambda row: (row.period, row.index))
-    return {row.key: entry for row, entry in verify_archive(state, ordered, report) if entry}
-
-
 def verify_archive(
     state: Mapping[str, Entry],
     rows: Iterable[ArchivedEntry],

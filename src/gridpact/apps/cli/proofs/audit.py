@@ -15,8 +15,6 @@ import typer
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import (
     EXIT_FAILED_CHECK,
-    LARGEST_SNAPSHOT_BYTES,
-    file_bytes,
     print_json,
     progress_bar,
 )
@@ -95,7 +93,7 @@ def audit(
     expected = digits_from(root, "--root") if root else ""
     snapshot = None
     if since is not None:
-        snapshot = open_snapshot(file_bytes(since, LARGEST_SNAPSHOT_BYTES), str(since))
+        snapshot = open_snapshot(since, str(since))
     anchors = None
     if anchored:
         from gridpact.apps.cli.proofs.parent_source import audit_anchors
