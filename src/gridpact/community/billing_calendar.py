@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 from datetime import date, timedelta
+from functools import lru_cache
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal
 
@@ -41,11 +42,7 @@ class BillingCalendar:
 
     def name_period(self, day: date) -> str:
         """Return the name of a day's billing period: `2026-11`, `2026-q4` or `2026`."""
-        length = self._length_on(day)
-        month = _start_of(day, length).month
-        if length == "year":
-            return f"{day.year}"
-        return f"{day.year}-q{month // 3 + 1}" if length == "quarter" else f"{day.year}-{month:02}"
+        return _name_period(day.year, day.month, self._length_on(day))
 
     def choose_open_period(self, day: date, closed: Collection[str]) -> str:
         """Return the period that bills a day: its own if that is open, else the next to be billed.
@@ -141,10 +138,21 @@ class BillingCalendar:
         return lengths
 
     def _length_on(self, day: date) -> Length:
-        lengths = (length for since, length in reversed(self._steps) if since <= day)
-        return next(lengths, self._steps[0][1])
+        for since, length in reversed(self._steps):
+            if since <= day:
+                return length
+        return self._steps[0][1]
 
 
+@lru_cache(maxsize=1024)  # Checks of the past ask for every day and bill since the founding.
+def _name_period(year: int, month: int, length: Length) -> str:
+    if length == "year":
+        return f"{year}"
+    first = _start_of(date(year, month, 1), length).month
+    return f"{year}-q{first // 3 + 1}" if length == "quarter" else f"{year}-{first:02}"
+
+
+@lru_cache(maxsize=1024)
 def parse_first_day(period: str) -> date | None:
     """Return the first day of a period of any length, or None if the text names no period."""
     match = re.fullmatch(r"([1-8]\d{3})(?:-q([1-4])|-(0[1-9]|1[0-2]))?", period, re.ASCII)

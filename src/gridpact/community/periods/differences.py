@@ -19,7 +19,6 @@ from gridpact.community.database.period_facts import (
     FeeSchedule,
     PeriodFacts,
 )
-from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fee_groups import NO_GROUP, format_groups
 from gridpact.community.membership.timeline import get_tariffs
@@ -106,8 +105,11 @@ def list_differences(
 
 def find_price_changes(office: Office, period: str) -> dict[date, tuple[DayPrices, DayPrices]]:
     """Return the billed and the present common prices of a period's days on which they differ."""
-    settings, rule = office.settings, PriceRule(office, [period])
-    days = filter(settings.bills_own_prices, days_between(*settings.days_of(period)))
+    settings = office.settings
+    days = list(filter(settings.bills_own_prices, days_between(*settings.days_of(period))))
+    if not days:
+        return {}
+    rule = PriceRule(office, [period])
     return {
         day: (billed, present)
         for day in days
@@ -152,8 +154,9 @@ def _compare_members(facts: BillingFacts, period: str) -> Iterator[Difference]:
     """Yield the changes of members on a period's ended days. Open days follow them at once."""
     office = facts.office
     if records := read_ended_holdings(office.folder):
-        first_day, last_day = office.settings.days_of(period)
-        days = [day for day in list_ended_days(office) if first_day <= day <= last_day]
+        settled = office.entries.days
+        billed = filter(office.settings.bills_day, days_between(*office.settings.days_of(period)))
+        days = [day for day in billed if day in settled and settled[day].ended]
         for member, changes in compare_holdings(records, facts.people.values(), days).items():
             subject = Message(
                 "Metering points and prices of {name}", name=facts.people[member].member.name

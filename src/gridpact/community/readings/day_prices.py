@@ -6,6 +6,7 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing_calendar import parse_first_day
 from gridpact.community.database.period_facts import PRICES, read_period_facts
 from gridpact.community.ledger_days import settled_day, settled_grid_prices, settled_windows
 from gridpact.community.tariffs.prices import cents_text
@@ -42,8 +43,10 @@ class DayPrices(CommonPrices):
 
 def first_unbilled_day(office: Office) -> date:
     """Return the day after the last closed period, or the earliest date if none is closed."""
-    ends = [office.settings.days_of(period)[1] for period in office.issued_periods()]
-    return max(ends) + timedelta(days=1) if ends else FIRST_DATE
+    last = max(
+        office.issued_periods(), key=lambda name: parse_first_day(name) or FIRST_DATE, default=""
+    )
+    return office.settings.days_of(last)[1] + timedelta(days=1) if last else FIRST_DATE
 
 
 def get_settled_prices(office: Office, day: date) -> DayPrices | None:
