@@ -44,6 +44,9 @@ QUICK = {
     "payments": (
         "tests/unit/community/payments/*",
         "tests/unit/community/banking/*",
+        "tests/unit/community/books/test_inbox_statements.py",
+        "tests/unit/community/books/test_namesakes.py",
+        "tests/unit/community/books/test_remapping.py",
         "tests/unit/community/books/test_reminders.py",
         "src/gridpact/community/banking/*",
     ),
