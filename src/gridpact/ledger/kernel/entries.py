@@ -97,6 +97,8 @@ class Entries(MutableMapping[str, Entry]):
         entry = self._decoded.get(key)
         if entry is not None:
             return entry
+        if not self._packs:
+            return default
         name, _, rest = key.partition("/")
         if name not in self._packs:
             return default

@@ -38,7 +38,7 @@ DEPTH_MAX: Final = 256
 
 _HASH_SIZE: Final = 32
 _LEAF_SIZE: Final = 2 * _HASH_SIZE
-_BUCKET_LEAVES: Final = 5
+_BUCKET_LEAVES: Final = 3
 """Most leaves in a bucket. Larger buckets need less memory, but more hashing for each change."""
 _KEY: Final = b"\x02"
 _LEAF: Final = b"\x03"
@@ -281,7 +281,9 @@ def _hash_range(leaves: list[bytes], paths: list[int], low: int, high: int, heig
         return sha256(_LEAF + leaves[low]).digest()
     path = paths[low]
     bit = (path ^ paths[high - 1]).bit_length() - 1
-    middle = bisect_left(paths, (path >> bit | 1) << bit, low, high)
+    middle = low + 1
+    while not paths[middle] >> bit & 1:  # A bucket is too small for bisection to pay.
+        middle += 1
     left = _hash_range(leaves, paths, low, middle, bit)
     node = sha256(_INNER + left + _hash_range(leaves, paths, middle, high, bit)).digest()
     # Above the first bit in which the paths differ, each node has an empty sibling.
