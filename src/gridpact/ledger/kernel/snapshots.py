@@ -21,7 +21,6 @@ from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import Record
 from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.kernel.state import Entry, Namespace, Privacy
-from gridpact.ledger.kernel.statemap import StateMap
 
 SNAPSHOT_VERSION = 1
 ARCHIVE_VERSION = 2
@@ -129,9 +128,3 @@ def entry_of(namespaces: Mapping[str, Namespace], key: str, salt: bytes, value: 
         return Entry(decode(namespace.wire_type, value), salt, -1, value)
     except CodecError as error:
         raise SnapshotError(f"{key!r}: {error}") from error
-
-
-def root_of(entries: Mapping[str, Entry]) -> bytes:
-    """Compute the market state root over these entries."""
-    contents = {key.encode(): entry.content() for key, entry in entries.items()}
-    return StateMap.empty().with_changes(contents).root

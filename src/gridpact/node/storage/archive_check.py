@@ -50,7 +50,7 @@ def _verify_period(
         is_numbered &= row.index == tree.count
         tree = tree.append(row.compute_leaf())
         try:
-            yield row, _open_row(state, row)
+            yield row, open_archived_row(state, row)
         except SnapshotError as error:
             problems.append(f"{key}: {error}")
     if tree.count != archive.entries:
@@ -61,7 +61,7 @@ def _verify_period(
         report(text)
 
 
-def _open_row(state: Mapping[str, Entry], row: ArchivedEntry) -> Entry | None:
+def open_archived_row(state: Mapping[str, Entry], row: ArchivedEntry) -> Entry | None:
     """Decode an archived entry; return None if its account is closed."""
     namespace, slash, _ = row.key.partition("/")
     if not slash or namespace not in ARCHIVED_NAMESPACES:

@@ -24,7 +24,7 @@ from gridpact.ledger.kernel.trees import Frontier, leaf_hash
 from gridpact.ledger.rules.keys import RULES
 from gridpact.ledger.rules.statements import find_statement
 from gridpact.ledger.rules.upgrades import rules_problem
-from gridpact.node.storage.archive_check import _open_row
+from gridpact.node.storage.archive_check import open_archived_row
 
 _SCRATCH = """
 CREATE TABLE leaves (path BLOB, content BLOB);
@@ -163,7 +163,7 @@ class SnapshotCheck:
         for row in rows:
             self._archives.add(row)
             try:
-                entry = _open_row(self._closures, row)
+                entry = open_archived_row(self._closures, row)
             except SnapshotError as error:
                 raise SnapshotError(f"{archive_key(row.period)}: {error}") from error
             if entry is not None:
