@@ -348,9 +348,9 @@ def list_payable(books):
     [(STANDARD, SMALL, -100, 100), (SMALL, STANDARD, 0, -100)],
 )
 def test_input_vat_of_a_period_without_sales_changes_only_on_the_day_of_a_correction(
-    start, monkeypatch, old, new, first_cents, change_cents, has_facts
+    start, old, new, first_cents, change_cents, has_facts
 ):
-    bill_only_a_credit_note(books := start(old), monkeypatch)
+    bill_only_a_credit_note(books := start(old))
     if not has_facts:  # Version 0.2 stored none.
         with write_database(books.folder) as db:
             db.execute("DELETE FROM period_facts")
@@ -367,8 +367,8 @@ def test_input_vat_of_a_period_without_sales_changes_only_on_the_day_of_a_correc
     assert list_payable(books) == [first_cents, 0]
 
 
-def test_the_first_sales_of_a_corrected_period_leave_its_earlier_year_alone(start, monkeypatch):
-    bill_only_a_credit_note(books := start(STANDARD), monkeypatch)
+def test_the_first_sales_of_a_corrected_period_leave_its_earlier_year_alone(start):
+    bill_only_a_credit_note(books := start(STANDARD))
     edit_settings(books.office, vat=SMALL)
     books.apply(CorrectPeriod(DECEMBER, ["vat"]))
     books.apply(AddManualRow("Ada", 500, "Service", period=DECEMBER))
