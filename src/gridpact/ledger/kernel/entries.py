@@ -10,7 +10,7 @@ import sys
 from array import array
 from bisect import bisect_left
 from collections.abc import Container, Iterable, Iterator, Mapping, MutableMapping
-from typing import Any, TypeVar, overload
+from typing import TypeVar, overload
 
 from gridpact.core.codec import Wire, decode
 from gridpact.ledger.kernel.namespaces import Entry, Namespace, of_slot
@@ -142,10 +142,6 @@ class Entries(MutableMapping[str, Entry]):
     def copy(self) -> dict[str, Entry]:
         """Return all entries, decoded."""
         return dict(self) if self._packs else self._decoded.copy()
-
-    def update(self, other: Any = (), /, **named: Entry) -> None:
-        """Set many entries, without listing them in their groups."""
-        (super() if self._packs else self._decoded).update(other, **named)
 
     def list_keys(self, prefix: str) -> list[str]:
         """Return the keys that start with a prefix, sorted."""

@@ -245,7 +245,7 @@ def _read_rows(
         keep_archived(rows)
 
     with closing(SnapshotCheck()) as check:
-        pair = tuple[str, bytes]
+        pair: type[tuple[str, bytes]] = tuple[str, bytes]
         yield from stream.read_list(pair, lambda rows: keep_entries(check.open_values(rows)))
         check.finish_values()
         yield from stream.read_list(pair, check.add_commitments)

@@ -99,16 +99,17 @@ def _place(call: Call, new: Iterable[tuple[int, Admission | Verdict, OrderPayloa
     draft, sender = call.draft, call.sender
     writes: dict[str, SlotOrders] = {}
     total_nano = 0
-    opening = None
+    has_meter: dict[tuple[int, str], bool] = {}
     for start_s, admitted, payload in new:
         if not isinstance(admitted, Admission):
             return admitted
         market, slot, account = admitted
         # The slots of a day that opened together have the same meters.
-        if opening != (slot.opened_phase, slot.tariff.billing_day):
-            opening = (slot.opened_phase, slot.tariff.billing_day)
-            has_meter = is_metered(call, slot)
-            terms, rules = terms_of(market), book_rules(market)
+        opening = (slot.opened_phase, slot.tariff.billing_day)
+        if opening not in has_meter:
+            has_meter[opening] = is_metered(call, slot)
+        terms = terms_of(market)
+        rules = book_rules(market)
         verdict = validate_order(payload, slot.tariff, terms)
         if verdict != _ACCEPTED:
             return verdict
@@ -121,7 +122,7 @@ def _place(call: Call, new: Iterable[tuple[int, Admission | Verdict, OrderPayloa
         total_nano += escrow_nano
         if not account.can_hold(total_nano):
             return Verdict.INSUFFICIENT_FUNDS
-        if not has_meter:
+        if not has_meter[opening]:
             return Verdict.METER_MISSING
         if rules.sealed_deposit_nano:
             return Verdict.SEALING_WRONG
