@@ -40,6 +40,7 @@ from gridpact.community.views.proof_comparison import Comparison
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.community.views.verification import verify_document
 from gridpact.core.codec import sha256
+from gridpact.node.duty_key import has_duties
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
@@ -204,8 +205,10 @@ class CommunitySource:
 
     def prepare_writing(self) -> None:
         """Do in advance what would make the first write to the ledger slow."""
-        with read_ledger(self.folder / LEDGER) as view:
-            self._cache.prepare_writing(view.store)
+        # A market is written by its node, which may still be loading the same state.
+        if not has_duties(self.folder):
+            with read_ledger(self.folder / LEDGER) as view:
+                self._cache.prepare_writing(view.store)
         # Every import consults these summaries of the stored days, which the state then keeps.
         office = self.read().office
         sum_ledger(office)

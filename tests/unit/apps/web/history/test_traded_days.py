@@ -85,6 +85,12 @@ def test_market_blocks_keep_the_office_records_and_update_the_entries(folder, op
     assert dict(community.read().office.entries) == Office.open(folder).entries
 
 
+def test_the_warm_up_loads_no_engine_beside_that_of_the_node(folder, open_folder, monkeypatch):
+    source = open_folder(folder).community.source
+    monkeypatch.delattr("gridpact.community.ledger_cache.LiveLedger")
+    source.prepare_writing()
+
+
 @pytest.mark.parametrize("name", ["certificates", "microgrids"])
 def test_a_scenario_matches_its_daily_bills_and_is_public(name, tmp_path, open_folder):
     source = next(RELEASED.glob(f"583b1d35/{name}/**/ledger.sqlite")).parent
