@@ -5,7 +5,6 @@ from __future__ import annotations
 from decimal import Decimal
 from functools import cache
 from importlib.resources import files
-from threading import Lock
 from typing import Any
 
 from gridpact.community.invoicing.labels import (
@@ -31,8 +30,6 @@ TYPES = {
 TRANSFER, SEPA_TRANSFER, DIRECT_DEBIT = "30", "58", "59"
 REASON, PAYMENT_INFORMATION = "ACD", "PMT"
 """The subject codes of notes (UNTDID 4451)."""
-_VALIDATING = Lock()
-"""Guards the schema, which has one error log for all threads."""
 
 
 def write_xml(document: Document) -> bytes:
@@ -109,8 +106,7 @@ def write_xml(document: Document) -> bytes:
         parts, level="en16931", check_xsd=schema is None, check_schematron=False
     )
     if schema is not None:
-        with _VALIDATING:
-            schema.assertValid(etree.fromstring(xml))
+        schema.assertValid(etree.fromstring(xml))
     return xml
 
 
