@@ -7,6 +7,7 @@ grid and export. It is solved in closed form, so this step of a repair adds no c
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 
 import numpy as np
 
@@ -76,6 +77,8 @@ class DispatchProblem:
             green_other=used - demanded,
         )
 
+    # Each slot's window repeats most periods of the previous one.
+    @lru_cache(maxsize=8192)  # noqa: B019 - bounded, and `self` is a few integers
     def cost(self, green: int) -> int:
         """Return the optimal dispatch cost in pico, with shortage; convex in `green`."""
         use = self.use(green)

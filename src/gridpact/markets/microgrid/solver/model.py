@@ -108,8 +108,11 @@ def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> Any:
     before = sparse.lil_array((len(Row), columns))
     before[Row.STORED, Column.CONTENT] = -1.0
     earlier = sparse.kron(sparse.eye_array(periods, k=-1), before)
-    cells = (_cell(share, columns) for share in kept)
-    chains = [sparse.kron(sparse.eye_array(periods), cell) + earlier for cell in cells]
+    by_share = {
+        share: sparse.kron(sparse.eye_array(periods), _cell(share, columns)) + earlier
+        for share in set(kept)
+    }
+    chains = [by_share[share] for share in kept]
     return sparse.csc_array(
         sparse.vstack([sparse.block_diag(chains), sparse.hstack([balances] * len(kept))])
     )
