@@ -59,7 +59,7 @@ def adopt(processes, office, partners, number, *change):
 
 
 def trade_upgrade_and_bill(processes, office, witness, third):
-    """Trade under rules 7 and 8, name a witness, and invoice 30 November with its confirmation."""
+    """Trade under rules 7 to 9, name a witness, and invoice 30 November with its confirmation."""
     processes.wait_until(lambda: wait_until_current(office / LEDGER))
     admit(office)
     run("community", "import", office, day_file(office.parent, day(29)))
@@ -69,6 +69,7 @@ def trade_upgrade_and_bill(processes, office, witness, third):
     assert Office.open(office).rules_version == 8
     adopt(processes, office, (witness, third), 2, "--witness", witness.name)
     processes.wait_until(lambda: read_value(witness, WITNESS_KEY, WitnessKey))
+    adopt(processes, office, (witness, third), 3, "--rules", 9)
     wait_for_new_trades(processes, office)
     for home in (office, witness):
         run("community", "import", home, day_file(office.parent, day(30)))
@@ -105,10 +106,10 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
             trade_upgrade_and_bill(processes, office, second, third)
             propose("new", office, "--grant", "office=auditor")
             propose("new", office, "--rules", NEXT)
-            processes.wait_until(lambda: "proposal 4" in run("proposal", "list", second))
-            propose("approve", second, 4)
+            processes.wait_until(lambda: "proposal 5" in run("proposal", "list", second))
+            propose("approve", second, 5)
             processes.wait_until(lambda: "needs 1 more" in run("proposal", "list", third))
-            assert "enacted" in propose("approve", third, 4)
+            assert "enacted" in propose("approve", third, 5)
             assert node.wait(HANG_S) == 1
         finally:
             node.kill()
@@ -117,6 +118,6 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
 
         processes.start("upgraded", "node", old)
         processes.stop(third.name)  # From here on, every block needs the upgraded validator.
-        propose("approve", second, 3)
+        propose("approve", second, 4)
         processes.wait_until(lambda: "needs 1 more" in propose("list", old))
-        assert "proposal 3 by operator: enacted" in propose("approve", old, 3)
+        assert "proposal 4 by operator: enacted" in propose("approve", old, 4)
