@@ -125,22 +125,11 @@ class AddManualRow(Action[ManualRow, int]):
             # The days stay, so that each keeps its VAT and the books count the amount as energy.
             with write_database(office.folder) as db:
                 save_row_text(db, repeated, preview.text)
-            summary = Message(
-                "Row {number} takes the place of the pending correction, so the member's next "
-                "document has the amount once.",
-                number=str(repeated[0].id),
-            )
-            return ActionOutcome(repeated[0].id, summary)
-        is_additional = bool(check_pending_corrections(facts, preview))
-        with write_database(office.folder) as db:
-            number = insert_manual_row(db, preview)
+            number = repeated[0].id
+        else:
+            with write_database(office.folder) as db:
+                number = insert_manual_row(db, preview)
         summary = Message("Row {number} will be on the member's next document.", number=str(number))
-        if is_additional:  # The browser shows only the summary.
-            summary = Message(
-                "Row {number} will be on the member's next document, in addition to a pending "
-                "correction. Withdraw the row if it corrects the same mistake.",
-                number=str(number),
-            )
         return ActionOutcome(number, summary)
 
 
