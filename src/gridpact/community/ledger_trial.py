@@ -19,6 +19,7 @@ class _Overlay(Mapping[str, Entry]):
     def __init__(self, base: LedgerState, changes: Mapping[str, Entry | None]) -> None:
         self._base = base
         self._changes = changes
+        self.get_unpacked = changes.get  # Drafts try this before `get`.
 
     def get(self, key: str) -> Entry | None:  # type: ignore[override]
         return self._changes[key] if key in self._changes else self._base.get(key)

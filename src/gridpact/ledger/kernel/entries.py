@@ -70,15 +70,19 @@ class Entries(MutableMapping[str, Entry]):
         "_packs",
         "_written",
         "_written_bytes",
+        "get_unpacked",
     )
 
     def __init__(self, namespaces: Mapping[str, Namespace]) -> None:
         self._namespaces = namespaces
+        self._decoded: dict[str, Entry] = {}
+        self.get_unpacked = self._decoded.get
+        """Like `get`, but quicker, and returns None for a packed entry too."""
         self.clear()
 
     def clear(self) -> None:
         """Remove all entries."""
-        self._decoded: dict[str, Entry] = {}
+        self._decoded.clear()
         self._groups: dict[str, dict[str, None]] = {}
         """Keys of the groups that are not packed."""
         self._packs: dict[str, dict[str, _Pack]] = {}

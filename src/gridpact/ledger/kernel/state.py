@@ -215,7 +215,8 @@ class Draft:
             InvariantError: the value has another type, which indicates a wrong key.
         """
         writes = self.writes  # inlines `entry`, because this is the hottest path
-        entry = writes[key] if key in writes else self.state.entries.get(key)
+        entries = self.state.entries
+        entry = writes[key] if key in writes else entries.get_unpacked(key) or entries.get(key)
         if entry is None:
             return None
         value = entry.value
@@ -369,10 +370,11 @@ class Draft:
             The new frontier, to be stored in the value under `series`.
         """
         tree = Frontier(count, tuple(frontier))
-        records = (
-            self.append(owner, series, index, value) for index, value in enumerate(values, count)
-        )
-        return list(tree.extend(map(leaf_hash, records)).hashes)
+        leaves = [
+            leaf_hash(self.append(owner, series, index, value))
+            for index, value in enumerate(values, count)
+        ]
+        return list(tree.extend(leaves).hashes)
 
     def archive(self, keys: Iterable[str]) -> bytes:
         """Delete entries and return the Merkle root of their commitments, in the given order."""
