@@ -192,6 +192,7 @@ def bodies() -> dict[Kind, Wire]:
         bench.tariff(),
         bench.bid("ann", 1, 1),
         bench.cancel("ann", 1),
+        bench.order_batch("ann", [SLOT], [PAYLOAD]),
         bench.phase(1),
         bench.write("operator", Kind.CLOSE_ACCOUNT, CloseAccount("ann", 0)),
         bench.seal("ann", PAYLOAD),
