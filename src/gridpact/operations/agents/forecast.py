@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import date, timedelta
-from typing import NamedTuple
+from functools import cached_property
+from typing import NamedTuple, cast
 
 from gridpact.core.model import Quality
 from gridpact.operations.agents.history import Direction, History, SlotEnergy
@@ -41,13 +42,25 @@ class Forecast(NamedTuple):
     """Mean absolute error of the naive baseline, the same slot a week ago."""
 
 
+def _has_gaps(profile: Profile) -> bool:
+    """Return `None in profile`, which takes several times as long as adding the profile up."""
+    try:
+        sum(cast("Sequence[float]", profile))
+    except TypeError:
+        return True
+    return False
+
+
 def _overlay(profiles: Iterable[Profile]) -> Profile:
     """Merge daily energy profiles, taking each slot from the first profile that has a value."""
     merged: Profile = []
     for profile in filter(None, profiles):
-        pairs = zip(merged or profile, profile, strict=True)
-        merged = [other if first is None else first for first, other in pairs]
-        if None not in merged:
+        if merged:
+            pairs = zip(merged, profile, strict=True)
+            merged = [other if first is None else first for first, other in pairs]
+        else:
+            merged = profile
+        if not _has_gaps(merged):
             break
     return merged
 
@@ -77,7 +90,7 @@ def predict_from_recent_days(days: Mapping[int, Profile]) -> Profile:
         if any(profile):
             pairs = zip(totals, profile, strict=True)
             totals = [total + weight * wh if wh else total for total, wh in pairs]
-        if known or None in profile:
+        if known or _has_gaps(profile):
             pairs = zip(known or [complete] * slots, profile, strict=True)
             known = [total if wh is None else total + weight for total, wh in pairs]
         else:
@@ -100,32 +113,47 @@ class _Model:
     def __init__(self, history: History, direction: Direction, before_s: int, day: date) -> None:
         self._slots_per_day = history.slots_per_day
         self.days = history.list_profiles(direction, before_s, HISTORY_DAYS)
-        lag_days = max(1, (day - max(self.days, default=day)).days)
-        errors = {name: self._backtest(rule, lag_days) for name, rule in RULES.items()}
-        self.errors_wh = {name: error for name, error in errors.items() if error is not None}
-        self.rule = min(self.errors_wh, key=self.errors_wh.__getitem__, default=_PREVIOUS_DAY)
+        self._lag_days = max(1, (day - max(self.days, default=day)).days)
         self._predictions: dict[date, Profile] = {}
+
+    @cached_property
+    def errors_wh(self) -> dict[str, float]:
+        """Mean absolute error on the latest days, for each rule that can be tested on them."""
+        cases = [
+            (self.days[day], earlier)
+            for day in list(self.days)[:BACKTEST_DAYS]
+            if (earlier := self._select_earlier(day, self._lag_days))
+        ]
+        errors = {name: self._backtest(rule, cases) for name, rule in RULES.items()}
+        return {name: error for name, error in errors.items() if error is not None}
+
+    @property
+    def rule(self) -> str:
+        """Name of the rule with the lowest error."""
+        return min(self.errors_wh, key=self.errors_wh.__getitem__, default=_PREVIOUS_DAY)
 
     def predict(self, day: date, time: int) -> float | None:
         """Return the forecast of a slot, or None if no earlier day has a reading at that time."""
         if day not in self._predictions:
             earlier = self._select_earlier(day, 1)
-            self._predictions[day] = _overlay([RULES[self.rule](earlier), *earlier.values()])
+            # Many members never export or never import. All rules then agree, without a backtest.
+            rule = self.rule if any(map(any, earlier.values())) else _PREVIOUS_DAY
+            self._predictions[day] = _overlay([RULES[rule](earlier), *earlier.values()])
         return self._predictions[day][time] if self._predictions[day] else None
 
     def _select_earlier(self, day: date, lag_days: int) -> dict[int, Profile]:
         last = day - timedelta(days=lag_days)
         return {(day - other).days: known for other, known in self.days.items() if other <= last}
 
-    def _backtest(self, rule: Rule, lag_days: int) -> float | None:
-        """Return a rule's mean absolute error on the latest days."""
+    def _backtest(
+        self, rule: Rule, cases: Iterable[tuple[Profile, Mapping[int, Profile]]]
+    ) -> float | None:
+        """Return a rule's mean absolute error on days that are each given with earlier days."""
         errors = [
             abs(actual - expected)
-            for day in list(self.days)[:BACKTEST_DAYS]
+            for profile, earlier in cases
             # A rule that has no earlier day to go by returns an empty profile.
-            for actual, expected in zip(
-                self.days[day], rule(self._select_earlier(day, lag_days)), strict=False
-            )
+            for actual, expected in zip(profile, rule(earlier), strict=False)
             if actual is not None and expected is not None
         ]
         # Require a day's worth of slots, or a rule that covers only a few could win by chance.
