@@ -90,6 +90,7 @@ class LedgerSync:
         self.server = sync_server.SyncServer(ledger, send)
         self._asked = ""
         """The peer whose response is awaited."""
+        self._request: Wire | None = None
         self._answer: asyncio.Future[_Response] | None = None
         self._deadline: asyncio.Timeout | None = None
         """Deadline of the awaited response, as long as the peer may still extend it."""
@@ -281,14 +282,13 @@ class LedgerSync:
             credit_s -= loop.time() - asked_s
             if not isinstance(answer, SnapshotChunk):
                 return False
-            if (answer.height, answer.part) != (first.height, part):
-                return False
             data = answer.data
         receiver.add(data)
         return True
 
     async def _ask(self, peer: str, message: Wire, wait_s: float | None = None) -> _Response | None:
         self._asked = peer
+        self._request = message
         self._answer = asyncio.get_running_loop().create_future()
         self._send(peer, message)
         try:
@@ -312,8 +312,16 @@ class LedgerSync:
             self.server.serve_chunk(peer, message.height, message.part)
         elif self._answer is None or self._answer.done() or peer != self._asked:
             return  # a stale or unsolicited response
+        elif isinstance(message, SnapshotChunk) and not _is_requested(message, self._request):
+            return  # A peer that is busy with a large block responds after the request's timeout.
         elif isinstance(message, SnapshotBegun) and self._deadline is not None:
             self._deadline.reschedule(asyncio.get_running_loop().time() + SNAPSHOT_WAITS_S)
             self._deadline = None  # only once, or a peer could keep this validator waiting
         elif isinstance(message, _Response):
             self._answer.set_result(message)
+
+
+def _is_requested(chunk: SnapshotChunk, request: Wire | None) -> bool:
+    if isinstance(request, SnapshotChunkRequest):
+        return (chunk.height, chunk.part) == (request.height, request.part)
+    return isinstance(request, BlocksRequest) and chunk.part == 0

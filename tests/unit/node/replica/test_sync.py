@@ -513,6 +513,26 @@ def test_one_late_chunk_does_not_restart_the_transfer(
     run(work)
 
 
+@pytest.mark.parametrize(("awaited", "stale_part"), [(BlocksRequest, 2), (SnapshotChunkRequest, 0)])
+def test_a_chunk_for_an_earlier_request_is_ignored(run, blocks, monkeypatch, awaited, stale_part):
+    large_gap(monkeypatch)
+
+    async def work(world: World) -> None:
+        def send_stale_chunk_first(_sender: str, _receiver: str, message: Wire) -> bool:
+            assert world.asked() == [NEAR]
+            if isinstance(message, awaited):
+                chunk = SnapshotChunk(len(blocks), stale_part, 9, bytes(sync_server.PART_BYTES))
+                world.syncs[HERE].on_message(NEAR, chunk)
+            return False
+
+        world.lost = send_stale_chunk_first
+        point = world.decide(blocks, NEAR)
+        await world.catch_up(point)
+        assert world.here.point == point
+
+    run(work)
+
+
 def test_two_concurrent_requesters_both_catch_up(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
