@@ -11,7 +11,7 @@ Nodes are immutable and shared, so older maps stay usable. Keys are opaque and c
 
 For domain separation, these tags differ from the tags 00 and 01 in `trees`.
 
-In memory, a subtree with few keys is one byte string, and its nodes are hashed again when needed.
+In memory, a subtree with few keys is one byte string, and its inner nodes are hashed when needed.
 
 Source: [JMT21], the shape. Ours: all nodes are binary and carry no version.
 """
@@ -37,7 +37,9 @@ DEPTH_MAX: Final = 256
 """Number of bits in a key hash, and therefore the maximum path length."""
 
 _HASH_SIZE: Final = 32
-_LEAF_SIZE: Final = 2 * _HASH_SIZE
+_DATA_SIZE: Final = 2 * _HASH_SIZE
+_LEAF_SIZE: Final = 3 * _HASH_SIZE
+"""Size of a leaf in memory: key hash || content || the leaf's own hash."""
 _BUCKET_LEAVES: Final = 3
 """Most leaves in a bucket. Larger buckets need less memory, but more hashing for each change."""
 _KEY: Final = b"\x02"
@@ -74,7 +76,7 @@ class _Bucket(msgspec.Struct, frozen=True, gc=False, eq=False):
 
     hash: bytes
     leaves: bytes
-    """key hash || content of each key, in ascending order."""
+    """The leaves in ascending order."""
 
     def split(self) -> list[bytes]:
         data = self.leaves
@@ -121,7 +123,7 @@ class StateMap:
         # Sorting all leaves at once would take more memory than the map itself.
         parts = [bytearray() for _ in range(16)]
         for key, content in contents:
-            leaf = sha256(_KEY + key).digest() + content
+            leaf = _make_leaf(sha256(_KEY + key).digest() + content)
             parts[leaf[0] >> 4] += leaf
         result = StateMap.empty()
         while parts:
@@ -151,7 +153,12 @@ class StateMap:
         for content in changes.values():
             if content is not None and len(content) != _HASH_SIZE:
                 raise InvariantError(f"a content hash of {len(content)} bytes; 32 are needed")
-        return self._apply([key_hash(key) + (content or b"") for key, content in changes.items()])
+        return self._apply(
+            [
+                key_hash(key) if content is None else _make_leaf(key_hash(key) + content)
+                for key, content in changes.items()
+            ]
+        )
 
     def _apply(self, updates: list[bytes]) -> StateMap:
         batch = _Batch(updates)
@@ -182,7 +189,7 @@ class StateMap:
         siblings.reverse()
         other = None
         if leaves and not leaves[0].startswith(key_hash(key)):
-            other = MapLeaf(leaves[0][:_HASH_SIZE], leaves[0][_HASH_SIZE:])
+            other = MapLeaf(leaves[0][:_HASH_SIZE], leaves[0][_HASH_SIZE:_DATA_SIZE])
         return MapProof(tuple(siblings), other)
 
 
@@ -270,6 +277,10 @@ def _is_hash(value: object) -> bool:
     return isinstance(value, bytes) and len(value) == _HASH_SIZE
 
 
+def _make_leaf(data: bytes) -> bytes:
+    return data + sha256(_LEAF + data).digest()
+
+
 def _list_paths(leaves: list[bytes]) -> list[int]:
     """Return the key hashes as integers; bit 255 selects the branch at the root."""
     return [int.from_bytes(leaf[:_HASH_SIZE]) for leaf in leaves]
@@ -278,7 +289,7 @@ def _list_paths(leaves: list[bytes]) -> list[int]:
 def _hash_range(leaves: list[bytes], paths: list[int], low: int, high: int, height: int) -> bytes:
     """Hash the subtree of this height with a non-empty range of ascending leaves."""
     if high - low == 1:
-        return sha256(_LEAF + leaves[low]).digest()
+        return leaves[low][_DATA_SIZE:]
     path = paths[low]
     bit = (path ^ paths[high - 1]).bit_length() - 1
     middle = low + 1
@@ -315,7 +326,7 @@ class _Batch:
         self.added = 0
         """Net number of keys added by applying the batch."""
         self._updates = sorted(updates)
-        """key hash || content of each new leaf, and the key hash alone of each removed one."""
+        """Each new leaf, and the key hash alone of each removed one."""
         self._paths = _list_paths(self._updates)
 
     def apply_to(self, top: _Node) -> _Node:
@@ -349,6 +360,9 @@ class _Batch:
 
     def _rebuild(self, bucket: _Bucket, low: int, high: int, height: int) -> _Node:
         """Apply a range of updates to a bucket, which may outgrow its size."""
+        if bucket is _EMPTY and min(map(len, self._updates[low:high])) == _LEAF_SIZE:
+            self.added += high - low
+            return _build(self._updates, self._paths, low, high, height)
         leaves = bucket.split()
         paths = _list_paths(leaves)
         self.added -= len(leaves)
