@@ -26,7 +26,7 @@ from gridpact.core.units import split_by_largest_remainder
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
-from gridpact.ledger.rules.timetable import CARBON_WAIT_S, DayPlan, list_plans
+from gridpact.ledger.rules.timetable import CARBON_WAIT_S, DayPlan
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,
@@ -81,7 +81,7 @@ class _Readings(NamedTuple):
 def allocate_carbon(folder: Path, context: Context) -> Iterator[Step]:
     """Allocate the carbon of every settled day whose readings deadline has passed."""
     view = context.view
-    for plan in list_plans(view, context.market):
+    for plan in view.list_plans(context.market):
         if plan.day.count(Phase.SETTLED) < plan.day.slots:
             continue
         # An allocation closes the day's readings, so it must not come before their deadline.

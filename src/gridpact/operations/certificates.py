@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from datetime import date, timedelta
+from functools import lru_cache
 from typing import cast
 
 from gridpact.core.model.certificates import (
@@ -208,5 +209,6 @@ def _list_uncertified_days(
         yield day
 
 
+@lru_cache(maxsize=2**12)  # Every agent asks for the same days.
 def _add_days(day: str, days: int) -> str:
     return (date.fromisoformat(day) + timedelta(days)).isoformat()

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from gridpact.core.codec import Wire
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.timetable import DayPlan, list_plans
+from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submitter import NEVER_S, Author
 from gridpact.operations.view import LedgerView
@@ -38,7 +38,7 @@ class Context(NamedTuple):
 
     def list_plans(self) -> Sequence[DayPlan]:
         """Return the market's unfinished days in chronological order."""
-        return self.plans or list_plans(self.view, self.market)
+        return self.plans or self.view.list_plans(self.market)
 
 
 class Request(NamedTuple):

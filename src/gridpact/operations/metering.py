@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import cast
 
-from gridpact.core.model import Phase, SlotCarbon, SlotReadings, SlotState
+from gridpact.core.model import Phase, SlotReadings, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.day_files import DayFile
 from gridpact.ledger.days.derived_readings import (
@@ -18,10 +18,11 @@ from gridpact.ledger.days.derived_readings import (
     list_meter_days,
     waits_for_files,
 )
-from gridpact.ledger.days.types import energy_key
+from gridpact.ledger.days.types import DayEnergy, energy_key
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.timetable import DayPlan, list_plans
 from gridpact.ledger.rules.transactions import BatchPayload, Kind, ReportBatch
 from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
@@ -47,32 +48,59 @@ def has_all_readings(
     Args:
         owners: the result of `list_owners`, if the caller has it.
     """
-    slot = cast("SlotState", view.value(slot_key(market, start_s)))
-    for owner in owners or list_owners(view):
-        stored = view.get(position_key(BILLED, owner, market, start_s), SlotReadings)
-        if len(stored.readings if stored else ()) < len(active_meters(view, owner, slot)):
+    return _has_readings(view, market, start_s, owners or list_owners(view))
+
+
+def is_unreported(view: LedgerView, plan: DayPlan, owners: Sequence[str]) -> bool:
+    """Return whether a delivered day can take no step until more readings are reported."""
+    day, market = plan.day, plan.market.market
+    if day.count(Phase.DELIVERED) < day.slots or day.count(Phase.METERED):
+        return False
+    # Weeks of such days wait, and each round would examine them again.
+    return not view.recall(
+        ("readings", market, day.day), _has_readings, market, day.start_s, owners
+    )
+
+
+def _has_readings(state: StateReader, market: str, start_s: int, owners: Sequence[str]) -> bool:
+    slot = cast("SlotState", state.get(slot_key(market, start_s), SlotState))
+    for owner in owners:
+        stored = state.get(position_key(BILLED, owner, market, start_s), SlotReadings)
+        if len(stored.readings if stored else ()) < len(active_meters(state, owner, slot)):
             return False
     return True
 
 
 def report_readings(context: Context) -> Iterator[Step]:
     """Report each delivered day from its file, and fill the gaps that remain at its deadline."""
-    view = context.view
+    view, now_s = context.view, context.now_s
     owners = list_owners(view)
-    for plan in list_plans(view, context.market):
-        carbon = view.get(slot_carbon_key(plan.market.market, plan.day.start_s), SlotCarbon)
+    for plan in view.list_plans(context.market):
+        if plan.day.count(Phase.DELIVERED) < plan.day.slots:
+            continue
+        is_late = now_s >= plan.readings_deadline_s
+        name = ("files", plan.market.market, plan.day.day)
+        wait_end_s = view.recall(name, _compute_wait_end_s, plan, owners, is_late)
+        if now_s < wait_end_s:
+            yield Wake(wait_end_s)
+            continue
         # The allocation of carbon closes a day's readings; later files correct only its bills.
-        if plan.day.count(Phase.DELIVERED) < plan.day.slots or carbon is not None:
+        if view.value(slot_carbon_key(plan.market.market, plan.day.start_s)) is not None:
             continue
-        due_s = compute_estimates_due_s(view, plan, owners, context.now_s)
-        yield Wake(due_s)
-        if due_s > plan.readings_deadline_s:  # The day waits for a file.
-            continue
-        reports = list(_list_reports(view, plan, owners, is_late=context.now_s >= due_s))
+        yield Wake(plan.readings_deadline_s)
+        reports = list(_list_reports(view, plan, owners, is_late=is_late))
         yield from reports
         # The loop sends one day in a round, but a rejected day must not hold up the later ones.
         if not all(map(context.is_held, reports)):
             return
+
+
+def _compute_wait_end_s(state: StateReader, plan: DayPlan, owners: list[str], is_late: bool) -> int:
+    """Return the time until which a day has nothing to report, unless the state changes."""
+    deadline_s = plan.readings_deadline_s
+    if is_late:
+        return compute_estimates_due_s(state, plan, owners, deadline_s)
+    return 0 if any(_has_file(state, plan, owner) for owner in owners) else deadline_s
 
 
 def _list_reports(
@@ -119,8 +147,8 @@ def list_owners(view: LedgerView) -> list[str]:
     return [owner_of(key) for key in view.keys("metering/")]
 
 
-def _has_file(view: LedgerView, plan: DayPlan, owner: str) -> bool:
-    return view.value(energy_key(owner, plan.market.market, plan.day.day)) is not None
+def _has_file(state: StateReader, plan: DayPlan, owner: str) -> bool:
+    return state.get(energy_key(owner, plan.market.market, plan.day.day), DayEnergy) is not None
 
 
 def _is_reported(meter: MeterDay, file: DayFile) -> bool:

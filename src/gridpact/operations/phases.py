@@ -19,7 +19,7 @@ from gridpact.ledger.rules.timetable import (
 )
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.operations.duty import Context, Request, Step, Wake
-from gridpact.operations.metering import has_all_readings, list_owners
+from gridpact.operations.metering import has_all_readings, is_unreported, list_owners
 from gridpact.operations.view import LedgerView
 
 SETTLED_SLOTS_MAX = 100
@@ -43,8 +43,11 @@ def move_phases(context: Context) -> Iterator[Step]:
     # longer than the time between gate and delivery, and a slot would lapse.
     settled_slots_max = None if context.plans else SETTLED_SLOTS_MAX  # simulated gates wait
     view, now_s = context.view, context.now_s
-    has_readings = partial(has_all_readings, view, context.market.market, owners=list_owners(view))
+    owners = list_owners(view)
+    has_readings = partial(has_all_readings, view, context.market.market, owners=owners)
     for plan in context.list_plans():
+        if is_unreported(view, plan, owners):
+            continue
         phases = [
             replace(phase, starts=phase.starts[:settled_slots_max])
             if phase.phase in _SETTLEMENT

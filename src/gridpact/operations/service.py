@@ -122,7 +122,9 @@ class NodeService:
             stack.push_async_callback(engine.close)
             application = engine.application
             genesis = application.genesis
-            author = open_duty_author(self.folder, application.state.entries)
+            entries = application.state.entries
+            parties = {key: entries[key] for key in entries.list_keys("party/")}
+            author = open_duty_author(self.folder, parties)
             server = LocalApi(engine, partial(build_status, engine, author.party))
             stack.push_async_callback(server.close)
             await server.start(rpc_socket_path(self.folder))

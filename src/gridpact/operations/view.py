@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import NamedTuple, cast
+from typing import Any, NamedTuple, TypeVar, cast
 
 from gridpact.core.codec import Wire, WireType, decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Clock, Party, Role
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
 from gridpact.ledger.kernel import Entry, State
-from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.keys import CLOCK, of_kind, of_zone, party_key
+from gridpact.ledger.rules.terms import StateReader, terms_key
+from gridpact.ledger.rules.timetable import DayPlan, list_plans, schedule_key
 from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.node.storage.store import LedgerStore
+
+_Result = TypeVar("_Result")
 
 
 class DeferredTransaction(NamedTuple):
@@ -78,6 +82,17 @@ class LedgerView(ABC):
                 )
         return deferred
 
+    def list_plans(self, market: Market) -> list[DayPlan]:
+        """Return a market's unfinished days in chronological order."""
+        return list_plans(self, market)
+
+    def recall(self, name: Hashable, compute: Callable[..., _Result], *args: object) -> _Result:
+        """Return `compute(state, *args)`, possibly as it was cached under a name.
+
+        The result must depend only on the arguments and on the values of `state.get`.
+        """
+        return compute(self, *args)
+
     @property
     def phase(self) -> int:
         """Number of the last barrier."""
@@ -110,12 +125,47 @@ class EntriesView(LedgerView):
         return sorted(key for key in self._entries if key.startswith(prefix))
 
 
+class _RecordingReader:
+    """A reader that notes the keys that it is asked for, also the absent ones."""
+
+    def __init__(self, state: StateReader, keys: set[str]) -> None:
+        self._state = state
+        self._keys = keys
+
+    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+        self._keys.add(key)
+        return self._state.get(key, wire_type)
+
+
 class StateView(EntriesView):
     """A view of the live state of an engine in this process; it is valid until the next block."""
 
     def __init__(self, genesis: Genesis, state: State) -> None:
         super().__init__(genesis, state.entries)
         self._state = state
+        self._results: dict[Hashable, tuple[object, Any]] = {}
+        self._plans: tuple[object, list[DayPlan]] = (None, [])
+
+    def list_plans(self, market: Market) -> list[DayPlan]:
+        """Return a market's unfinished days, which several duties ask for in each round."""
+        name = market.market
+        sources = (market, self.value(schedule_key(name)), self.value(terms_key(name)))
+        if sources != self._plans[0]:
+            self._plans = (sources, list_plans(self, market))
+        return self._plans[1].copy()
+
+    def recall(self, name: Hashable, compute: Callable[..., _Result], *args: object) -> _Result:
+        """Return a cached result, unless its arguments or an entry behind any result changed."""
+        watched = self._state.entries.watched
+        if self not in watched:
+            watched[self] = set()
+            self._results.clear()
+        cached = self._results.get(name)
+        if cached is None or cached[0] != args:
+            reader = _RecordingReader(self, watched[self])
+            cached = self._results[name] = (args, compute(reader, *args))
+        result: _Result = cached[1]
+        return result
 
     def keys(self, prefix: str) -> list[str]:
         """Return the keys that start with a prefix, from the namespace's index if it has one."""

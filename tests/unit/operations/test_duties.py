@@ -189,7 +189,7 @@ def test_an_operator_that_was_away_for_days_is_overdue_and_then_catches_up(folde
 
 
 def test_a_broken_duty_is_listed_and_the_gates_go_on(folder, monkeypatch):
-    monkeypatch.setattr(metering, "list_plans", lambda *_: 1 / 0)
+    monkeypatch.setattr(metering, "list_owners", lambda *_: 1 / 0)
     [failure] = advance(folder, at(2, 3))
     assert failure.what == "readings of community: ZeroDivisionError: division by zero"
     assert read_phase(folder, at(2, 3)) == Phase.CLEARED

@@ -37,12 +37,16 @@ class _Pack:
 
     def add(self, owner: str, entry: Entry) -> None:
         """Add the entry of an owner who has none yet."""
-        index = bisect_left(self.owners, owner)
-        self.owners.insert(index, sys.intern(owner))
         start = len(self._data)
         self._data += entry.salt + entry.encoded
-        offsets = array("I", (start, start + len(entry.salt), len(self._data)))
-        self._offsets[3 * index : 3 * index] = offsets
+        offsets = (start, start + len(entry.salt), len(self._data))
+        if not self.owners or self.owners[-1] < owner:  # Stores list their keys in this order.
+            self.owners.append(sys.intern(owner))
+            self._offsets.extend(offsets)
+            return
+        index = bisect_left(self.owners, owner)
+        self.owners.insert(index, sys.intern(owner))
+        self._offsets[3 * index : 3 * index] = array("I", offsets)
 
     def read(self, owner: str) -> Entry | None:
         """Decode an owner's entry, or return None if it has none."""
@@ -71,6 +75,7 @@ class Entries(MutableMapping[str, Entry]):
         "_written",
         "_written_bytes",
         "get_unpacked",
+        "watched",
     )
 
     def __init__(self, namespaces: Mapping[str, Namespace]) -> None:
@@ -78,11 +83,14 @@ class Entries(MutableMapping[str, Entry]):
         self._decoded: dict[str, Entry] = {}
         self.get_unpacked = self._decoded.get
         """Like `get`, but quicker, and returns None for a packed entry too."""
+        self.watched: dict[object, set[str]] = {}
+        """For each reader, the keys behind its cached results. Writing one removes the reader."""
         self.clear()
 
     def clear(self) -> None:
         """Remove all entries."""
         self._decoded.clear()
+        self.watched.clear()
         self._groups: dict[str, dict[str, None]] = {}
         """Keys of the groups that are not packed."""
         self._packs: dict[str, dict[str, _Pack]] = {}
@@ -122,10 +130,12 @@ class Entries(MutableMapping[str, Entry]):
         return isinstance(key, str) and self.get(key) is not None
 
     def __setitem__(self, key: str, entry: Entry) -> None:
+        self.watched.clear()
         self._unpack(key)
         self._decoded[key] = entry
 
     def __delitem__(self, key: str) -> None:
+        self.watched.clear()
         self._unpack(key)
         del self._decoded[key]
 
@@ -197,6 +207,9 @@ class Entries(MutableMapping[str, Entry]):
         self, writes: Mapping[str, Entry | None], listed: Mapping[str, Mapping[str, bool]]
     ) -> None:
         """Set or remove entries and update their groups; see `State.apply`."""
+        for reader, read_keys in list(self.watched.items()):
+            if not read_keys.isdisjoint(writes):
+                del self.watched[reader]
         decoded = self._decoded
         for key, entry in writes.items():
             if self._packs and key not in decoded:
