@@ -134,10 +134,15 @@ class DayReadings:
             for point in points:
                 need_wh += _scale(self._sum(point.taken_wh, slot), percents[point.point])
                 surplus_wh += _scale(self._sum(point.given_wh, slot), percents[point.point])
+        elif percent == WHOLE_PERCENT:
+            need_wh, surplus_wh = import_wh, export_wh
         else:
             need_wh, surplus_wh = _scale(import_wh, percent), _scale(export_wh, percent)
-        need_wh = self._cap(owner, slot, Side.BID, min(need_wh, import_wh))
-        surplus_wh = self._cap(owner, slot, Side.OFFER, min(surplus_wh, export_wh))
+        need_wh = min(need_wh, import_wh)
+        surplus_wh = min(surplus_wh, export_wh)
+        if owner in self.grid_limits:
+            need_wh = self._cap(owner, slot, Side.BID, need_wh)
+            surplus_wh = self._cap(owner, slot, Side.OFFER, surplus_wh)
         return BillableEnergy(
             import_wh, export_wh, need_wh, surplus_wh, metered.estimated, metered.by_device
         )
@@ -158,8 +163,7 @@ class DayReadings:
         return self.limit(owner, slot, latest)
 
     def _cap(self, owner: str, slot: range, side: Side, energy_wh: int) -> int:
-        stored = self.grid_limits.get(owner)
-        limit_wh = None if stored is None else find_limit_wh(stored.limits, slot, side)
+        limit_wh = find_limit_wh(self.grid_limits[owner].limits, slot, side)
         return energy_wh if limit_wh is None else min(energy_wh, limit_wh)
 
     def _locate(self, intervals: int, slot: range) -> tuple[int, int, int]:

@@ -217,8 +217,11 @@ class RealSettlement:
         readings, energies = latest_readings(draft, market, start_s), {}
         for owner, own in readings.items():
             export_wh, import_wh = registers_of(own)
-            estimated = int(any(reading.quality != Quality.MEASURED for reading in own))
-            by_device = int(all(reading.sender == reading.meter for reading in own))
+            estimated = 0
+            by_device = 1
+            for reading in own:
+                estimated |= reading.quality != Quality.MEASURED
+                by_device &= reading.sender == reading.meter
             metered = BillableEnergy(import_wh, export_wh, 0, 0, estimated, by_device)
             energies[owner] = day.limit(owner, seconds, metered)
         return day, readings, energies

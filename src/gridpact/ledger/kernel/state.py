@@ -237,8 +237,10 @@ class Draft:
 
     def group(self, name: str) -> list[str]:
         """Return the keys of a group, including staged writes, sorted for determinism."""
+        if name not in self._listed:
+            return sorted(self.state.group(name))
         keys = set(self.state.group(name))
-        for key, present in self._listed.get(name, {}).items():
+        for key, present in self._listed[name].items():
             (keys.add if present else keys.discard)(key)
         return sorted(keys)
 

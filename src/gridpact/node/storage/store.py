@@ -356,7 +356,8 @@ def save_entries(db: sqlite3.Connection, changes: Mapping[str, Entry | None]) ->
     """Write or delete state entries, inside the caller's database transaction."""
     public, private = [], []
     deletions: dict[bool, list[tuple[str]]] = {True: [], False: []}
-    for key, entry in changes.items():
+    for key in sorted(changes):  # Neighbouring keys share their pages.
+        entry = changes[key]
         is_public = LEAVES[key.partition("/")[0]].privacy is _PUBLIC
         if entry is None:
             deletions[is_public].append((key,))

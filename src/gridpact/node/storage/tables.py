@@ -159,7 +159,7 @@ class LedgerTables:
     ) -> Iterator[tuple[str, Entry]]:
         for name, salt, value in rows:
             # Two states of one ledger then share their keys. A damaged row may have any type.
-            key = sys.intern(name) if (known or encoded) and isinstance(name, str) else name
+            key = sys.intern(name) if known and isinstance(name, str) else name
             if (old := known.get(key)) and (old.salt, old.encoded) == (salt, value):
                 yield key, old
                 continue

@@ -23,7 +23,7 @@ from gridpact.ledger.days.pairs import PairedSlot, pair_contracts
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.orderbook.rules import book_rules
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.keys import position_group, position_key, preference_key
+from gridpact.ledger.rules.keys import PREFERENCE, position_group, position_key, preference_key
 from gridpact.ledger.rules.metered_settlement import Division, Readings, latest_readings
 from gridpact.ledger.rules.obligations import Allocation
 from gridpact.ledger.rules.tariffs import leaves_room
@@ -52,6 +52,8 @@ def confirm_contracts(
 
 def list_pairs(draft: Draft, market: Market, start_s: int) -> dict[str, PairedSlot]:
     """Return a slot's contracts for corrections, but only if a buyer prefers certain sellers."""
+    if not draft.group(PREFERENCE):
+        return {}
     contracts = contracts_of(draft, market, start_s)
     buyers = (owner for owner, own in contracts.items() if any(c.side == Side.BID for c in own))
     preferences = (draft.get(preference_key(buyer), Preference) for buyer in buyers)

@@ -27,7 +27,7 @@ from gridpact.ledger.rules.transactions import (
 from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal, seals_of
 from gridpact.markets.order_book.ledger.terms import Terms, terms_of
 
-_ACCEPTED, _BID, _SIDES = Verdict.ACCEPTED, Side.BID, tuple(Side)
+_ACCEPTED, _BID = Verdict.ACCEPTED, Side.BID
 """Aliases that avoid the slow enum attribute lookup for every order."""
 
 
@@ -157,7 +157,7 @@ def cut_to_limits(
     """
     room_wh = {
         side: limit.energy_wh - sum_contracts_wh(draft, member, market.market, start_s, side)
-        for side in _SIDES
+        for side in {order.side for order in orders}
         if (limit := read_limit(draft, market, member, start_s, side))
     }
     if not room_wh:
