@@ -19,10 +19,11 @@ Source: [JMT21], the shape. Ours: all nodes are binary and carry no version.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from hashlib import sha256
+from itertools import chain
 from typing import Annotated, Final, final
 
 import msgspec
@@ -120,14 +121,9 @@ class StateMap:
     @staticmethod
     def from_contents(contents: Iterable[tuple[bytes, bytes]]) -> StateMap:
         """Return the map of distinct keys and their content hashes, without holding the keys."""
-        # Sorting all leaves at once would take more memory than the map itself.
-        parts = [bytearray() for _ in range(16)]
-        for key, content in contents:
-            leaf = _make_leaf(sha256(_KEY + key).digest() + content)
-            parts[leaf[0] >> 4] += leaf
         result = StateMap.empty()
-        while parts:
-            result = result._apply(_Bucket(b"", bytes(parts.pop())).split())  # noqa: SLF001
+        for leaves in _sort_in_parts(contents):
+            result = result._apply([*map(_make_leaf, leaves)])  # noqa: SLF001
         return result
 
     @property
@@ -197,6 +193,23 @@ class StateMap:
 def key_hash(key: bytes) -> bytes:
     """Return the hash whose bits are the key's path. It is cached because most keys recur."""
     return sha256(_KEY + key).digest()
+
+
+def compute_map_root(contents: Iterable[tuple[bytes, bytes]]) -> bytes:
+    """Return the root of `StateMap.from_contents` in a fraction of its memory."""
+    leaves = chain.from_iterable(_sort_in_parts(contents))
+    return compute_sorted_root((leaf[:_HASH_SIZE], leaf[_HASH_SIZE:]) for leaf in leaves)
+
+
+def _sort_in_parts(contents: Iterable[tuple[bytes, bytes]]) -> Iterator[list[bytes]]:
+    """Yield key hash || content in ascending parts; all at once would outweigh the map itself."""
+    parts = [bytearray() for _ in range(16)]
+    for key, content in contents:
+        leaf = sha256(_KEY + key).digest() + content
+        parts[leaf[0] >> 4] += leaf
+    while parts:
+        data = bytes(parts.pop(0))
+        yield sorted([data[at : at + _DATA_SIZE] for at in range(0, len(data), _DATA_SIZE)])
 
 
 def compute_sorted_root(leaves: Iterable[tuple[bytes, bytes]]) -> bytes:

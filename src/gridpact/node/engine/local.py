@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from gridpact.consensus.protocol import Leadership
 from gridpact.core.codec import Wire
-from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.transaction_types import LEAVES
@@ -21,7 +21,7 @@ from gridpact.node.engine.identity import engine_state
 from gridpact.node.engine.intake import Intake, Outcome
 from gridpact.node.engine.port import QueryResult
 from gridpact.node.engine.signature_worker import verify_signature
-from gridpact.node.storage.integrity import check_soundness, remedy
+from gridpact.node.storage.integrity import check_root, check_soundness
 from gridpact.node.storage.store import LedgerStore
 
 PACKED_NAMESPACES = frozenset(name for name, leaf in LEAVES.items() if leaf.group is of_slot)
@@ -78,11 +78,7 @@ class LiveLedger:
         time_s = store.record(tip[0]).time_s if tip[0] else 0
         # The root covers every byte, so values need not be decoded to find damage.
         application.restore(store.entries(self._known, PACKED_NAMESPACES), *tip, time_s)
-        if tip[0] and application.state_map.root != store.record(tip[0]).market_root:
-            raise StoreError(
-                f"{store.folder}: the stored state does not match the root of block {tip[0]}; "
-                f"{remedy(store.folder)}"
-            )
+        check_root(store, application.state_map.root)
 
 
 class LocalEngine(ABC):

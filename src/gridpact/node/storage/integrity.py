@@ -44,6 +44,15 @@ def check_soundness(store: LedgerStore, *, all_pages: bool = False) -> None:
         raise StoreError(f"{store.folder}: damaged: {'; '.join(problems)}; {remedy(store.folder)}")
 
 
+def check_root(store: LedgerStore, root: bytes) -> None:
+    """Raise StoreError unless the root of the stored state is that of the last block."""
+    if (height := store.height()) and root != store.record(height).market_root:
+        raise StoreError(
+            f"{store.folder}: the stored state does not match the root of block {height}; "
+            f"{remedy(store.folder)}"
+        )
+
+
 def remedy(folder: Path) -> str:
     """Return the recovery instructions for a corrupt ledger."""
     return (

@@ -7,10 +7,10 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from gridpact.core.files import OWNER_ONLY, write_durably
-from gridpact.node.engine.identity import stored_engine
-from gridpact.node.engine.local import LiveLedger
+from gridpact.ledger.kernel.statemap import compute_map_root
+from gridpact.node.engine.local import PACKED_NAMESPACES
 from gridpact.node.storage.errors import store_errors
-from gridpact.node.storage.integrity import check_soundness
+from gridpact.node.storage.integrity import check_root, check_soundness
 from gridpact.node.storage.store import DATABASE, GENESIS, LedgerStore
 
 if TYPE_CHECKING:
@@ -58,4 +58,8 @@ def check_ledger(copy: Path) -> int:
     """
     with closing(LedgerStore.open(copy)) as store:
         check_soundness(store, all_pages=True)
-        return LiveLedger(store, stored_engine(store)).application.height
+        # A server makes its backups beside a running engine, so no second state is loaded here.
+        entries = store.entries(encoded=PACKED_NAMESPACES)
+        contents = ((key.encode(), entry.content()) for key, entry in entries)
+        check_root(store, compute_map_root(contents))
+        return store.height()

@@ -418,3 +418,14 @@ def test_another_leaf_must_share_the_whole_path() -> None:
     assert not verify_map_proof(root, at("01"), None, MapProof((B,), MapLeaf(at("1"), A)))
     root = inner(B, stray)
     assert verify_map_proof(root, at("11"), None, MapProof((B,), MapLeaf(at("1"), A)))
+
+
+@pytest.mark.parametrize("count", [0, 1, 2, 5, 40, 500])
+def test_all_ways_to_hash_a_whole_state_agree(count: int) -> None:
+    contents = many(count)
+    expected = EMPTY
+    for key, content in contents.items():
+        expected = expected.with_changes({key: content})
+    built = StateMap.from_contents(contents.items())
+    assert (built.root, len(built)) == (expected.root, count)
+    assert statemap.compute_map_root(contents.items()) == expected.root
