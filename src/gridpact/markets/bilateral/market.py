@@ -181,5 +181,5 @@ _MECHANISM = Mechanism(
     ),
 )
 BILATERAL = RealSettlement(
-    _METERED, divide, on_readings=_escrow_defaults, list_pairs=list_pairs
+    _METERED, divide, on_readings=_escrow_defaults, list_pairs=list_pairs, has_fixed_trades=True
 ).extend(_MECHANISM)

@@ -174,5 +174,9 @@ _MECHANISM = Mechanism(
     since=RELEASED_RULES,
 )
 MICROGRID = RealSettlement(
-    _SETTLEMENT, confirm_flows, on_readings=settle_deviations, list_pairs=list_pairs
+    _SETTLEMENT,
+    confirm_flows,
+    on_readings=settle_deviations,
+    list_pairs=list_pairs,
+    has_fixed_trades=True,
 ).extend(_MECHANISM)

@@ -59,5 +59,9 @@ _MECHANISM = Mechanism(
     ),
 )
 REQUESTS = RealSettlement(
-    _METERED, divide, lambda market: request_rules(market).fee_payer, list_pairs=list_pairs
+    _METERED,
+    divide,
+    lambda market: request_rules(market).fee_payer,
+    list_pairs=list_pairs,
+    has_fixed_trades=True,
 ).extend(_MECHANISM)
