@@ -27,7 +27,7 @@ from gridpact.markets.microgrid.exact import (
 from gridpact.markets.microgrid.exact.array_codec import SIZE_MAX, pack, unpack
 from gridpact.markets.microgrid.exact.bargain import savings_pico, transfers_nano
 from gridpact.markets.microgrid.exact.bound import lower_bounds_pico
-from gridpact.markets.microgrid.exact.dispatch import DispatchProblem, build_dispatch_problems
+from gridpact.markets.microgrid.exact.dispatch import DispatchProblem, build_dispatch_problem
 from gridpact.markets.microgrid.exact.plan import check_feasibility, cost_terms, exact_sums
 from gridpact.markets.microgrid.exact.reference import (
     bound_plain,
@@ -154,13 +154,11 @@ def test_dispatch_is_the_best_of_all_uses(data: st.DataObject) -> None:
 def test_turbines_of_places_stop_where_the_grid_is_cheaper() -> None:
     terms, bids = random_bids(3, 24, seed=5)
     window = window_of(terms, bids)
-    for period in (0, 8, 12):
-        for number, place in enumerate(build_dispatch_problems(window, period)):
-            best = place.turbine_best
-            most = int(window.upper[Column.TURBINE, number, period])
-            marginal = [place.linear + place.quadratic * (2 * n - 1) for n in (best, best + 1)]
-            assert best == 0 or marginal[0] <= place.retail
-            assert best == most or marginal[1] > place.retail
+    problem = build_dispatch_problem(window)
+    best = problem.turbine_best
+    marginal = [problem.linear + problem.quadratic * (2 * n - 1) for n in (best, best + 1)]
+    assert ((best == 0) | (marginal[0] <= problem.retail)).all()
+    assert ((best == window.upper[Column.TURBINE]) | (marginal[1] > problem.retail)).all()
 
 
 @pytest.mark.parametrize("seed", range(6))

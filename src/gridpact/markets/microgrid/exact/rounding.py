@@ -12,7 +12,7 @@ import numpy as np
 
 from gridpact.core.model.microgrids import Column
 from gridpact.core.units import UWH_PER_WH
-from gridpact.markets.microgrid.exact.dispatch import build_dispatch_problems
+from gridpact.markets.microgrid.exact.dispatch import build_dispatch_problem
 from gridpact.markets.microgrid.exact.plan import check_feasibility
 from gridpact.markets.microgrid.exact.trade import Trade
 from gridpact.markets.microgrid.exact.verdicts import ClearingVerdict
@@ -31,11 +31,11 @@ def repair(window: Window, rough: IntArray) -> IntArray | None:
     """
     rough = rough.clip(window.lower, window.upper)
     plan = np.zeros_like(rough)
-    for microgrid in range(window.microgrids):
+    has_storage = window.upper[Column.CONTENT].any(axis=1)
+    for microgrid in np.flatnonzero(has_storage).tolist():
         _follow_content(window, rough, plan, microgrid)
-    for period in range(window.periods):
-        if not _settle_trade(window, rough, plan, period):
-            return None
+    if not _settle_trade(window, rough, plan):
+        return None
     return plan if check_feasibility(window, plan) is ClearingVerdict.ACCEPTED else None
 
 
@@ -75,33 +75,29 @@ def _follow_content(window: Window, rough: IntArray, plan: IntArray, microgrid: 
         plan[Column.CONTENT, microgrid, period] = content
 
 
-def _settle_trade(window: Window, rough: IntArray, plan: IntArray, period: int) -> bool:
-    """Balance a period's trades, then dispatch each microgrid; return False if infeasible."""
-    problems = build_dispatch_problems(window, period)
-    now = (slice(None), period)
-    green = window.renewable_wh[now] + plan[Column.DISCHARGE][now] - plan[Column.CHARGE][now]
-    capacity = np.array([problem.most for problem in problems], np.int64)
-    lows = np.maximum(-window.upper[Column.PURCHASE][now], green - capacity)
-    highs = np.minimum(window.upper[Column.SELL][now], green)
+def _settle_trade(window: Window, rough: IntArray, plan: IntArray) -> bool:
+    """Balance each period's trades, then dispatch each microgrid; return False if infeasible."""
+    problem = build_dispatch_problem(window)
+    green = window.renewable_wh + plan[Column.DISCHARGE] - plan[Column.CHARGE]
+    lows = np.maximum(-window.upper[Column.PURCHASE], green - problem.most)
+    highs = np.minimum(window.upper[Column.SELL], green)
     if (lows > highs).any():
         return False
     # A trader trades the energy that its rough dispatch leaves, so that rounding changes the trade
     # and not a variable at its bound. Other microgrids start with no trade.
-    traded = rough[Column.SELL][now] - rough[Column.PURCHASE][now]
-    wanted = np.where(traded != 0, green - _uses(rough)[now], 0)
-    trade = Trade(problems, green.tolist(), wanted.clip(lows, highs).tolist(), window.fee_pico)
-    if not trade.balance(lows.tolist(), highs.tolist()):
+    wanted = np.where(rough[Column.SELL] != rough[Column.PURCHASE], green - _uses(rough), 0)
+    trade = Trade(problem, green, wanted.clip(lows, highs), lows, highs, window.fee_pico)
+    if not trade.balance():
         return False
-    for microgrid, (problem, have, sold) in enumerate(
-        zip(problems, trade.green, trade.sold, strict=True)
-    ):
-        use = problem.use(have - sold)
-        column = plan[:, microgrid, period]
-        column[Column.SELL], column[Column.PURCHASE] = max(sold, 0), max(-sold, 0)
-        column[Column.BUY], column[Column.TURBINE] = use.buy, use.turbine
-        column[Column.EXPORT], column[Column.CURTAIL] = use.export, use.curtail
-        column[Column.GREEN_DEMANDED] = use.green_demanded
-        column[Column.GREEN_OTHER] = use.green_other
+    use = problem.use(green - trade.sold)
+    plan[Column.SELL] = np.maximum(trade.sold, 0)
+    plan[Column.PURCHASE] = np.maximum(-trade.sold, 0)
+    plan[Column.BUY] = use.buy
+    plan[Column.TURBINE] = use.turbine
+    plan[Column.EXPORT] = use.export
+    plan[Column.CURTAIL] = use.curtail
+    plan[Column.GREEN_DEMANDED] = use.green_demanded
+    plan[Column.GREEN_OTHER] = use.green_other
     return True
 
 

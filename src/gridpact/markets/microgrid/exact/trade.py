@@ -1,80 +1,77 @@
-"""Greedy balancing of one period's net trades, at the lowest marginal cost."""
+"""Greedy balancing of each period's net trades, at the lowest marginal cost."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
+import numpy as np
+
+from gridpact.core.units import INT64_MAX
 from gridpact.markets.microgrid.exact.dispatch import DispatchProblem
+
+if TYPE_CHECKING:
+    from gridpact.core.quantize import IntArray
 
 STEPS_PER_MICROGRID = 64
 """Steps per microgrid in which a large imbalance is removed; smaller ones move by single Wh."""
 EXCHANGES_PER_MICROGRID = 16
 """Maximum number of cost-reducing 1 Wh exchanges after balancing, per microgrid."""
+_INFEASIBLE = INT64_MAX
+"""Cost of a move beyond a microgrid's limits."""
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Trade:
-    """Net sales of each microgrid in one period; negative for purchases."""
+    """Net sales, shape (microgrids, periods); negative for purchases. Periods are independent."""
 
-    at: list[DispatchProblem]
-    green: list[int]
-    """Green energy of each microgrid before trade, in Wh."""
-    sold: list[int]
+    problem: DispatchProblem
+    green: IntArray
+    """Green energy before trade, in Wh."""
+    sold: IntArray
+    lows: IntArray
+    highs: IntArray
+    """Upper bounds of `sold`; `lows` has the lower ones."""
     fee_pico: int
 
-    def balance(self, lows: Sequence[int], highs: Sequence[int]) -> bool:
-        """Adjust `sold` within its bounds until it sums to zero; return False if impossible.
+    def balance(self) -> bool:
+        """Adjust `sold` until each period sums to zero; return False if its bounds prevent that.
 
         Each step goes to the microgrid with the lowest marginal cost, the first one in a tie.
         Single Wh are then exchanged while that lowers the total cost.
         """
-        while excess := sum(self.sold):
-            step = max(1, abs(excess) // (STEPS_PER_MICROGRID * len(self.at)))
-            if not self._move_all(step if excess < 0 else -step, abs(excess) // step, lows, highs):
-                return False
-        self._exchange(lows, highs)
+        while (excess := self.sold.sum(axis=0)).any():
+            size = np.maximum(1, abs(excess) // (STEPS_PER_MICROGRID * len(self.sold)))
+            moves = abs(excess) // size
+            for move in range(int(moves.max())):
+                step = np.where(move < moves, -np.sign(excess) * size, 0)
+                costs = self._cost(step)
+                if (costs.min(axis=0) == _INFEASIBLE).any():
+                    return False
+                self._move_cheapest(costs, step)
+        self._exchange()
         return True
 
-    def _move_all(self, step: int, moves: int, lows: Sequence[int], highs: Sequence[int]) -> bool:
-        """Add `step` Wh to the cheapest microgrid's sales, `moves` times; False at the bounds."""
-        count = range(len(self.at))
-        costs = [self._cost(i, step, lows, highs) for i in count]
-        for _ in range(moves):
-            i = min(count, key=lambda i: _order(costs[i]))
-            if costs[i] is None:
-                return False
-            self.sold[i] += step
-            costs[i] = self._cost(i, step, lows, highs)
-        return True
-
-    def _exchange(self, lows: Sequence[int], highs: Sequence[int]) -> None:
+    def _exchange(self) -> None:
         """Shift single Wh of sales between microgrids while that lowers the total cost."""
-        count = range(len(self.at))
-        more = [self._cost(i, 1, lows, highs) for i in count]
-        less = [self._cost(i, -1, lows, highs) for i in count]
-        for _ in range(EXCHANGES_PER_MICROGRID * len(self.at)):
-            seller = min(count, key=lambda i: _order(more[i]))
-            buyer = min(count, key=lambda i: _order(less[i]))
-            up, down = more[seller], less[buyer]
-            if up is None or down is None or up + down >= 0:
+        for _ in range(EXCHANGES_PER_MICROGRID * len(self.sold)):
+            more = self._cost(1)
+            less = self._cost(-1)
+            # This is false if either move is infeasible, whereas their sum could overflow.
+            step = np.where(more.min(axis=0) < -less.min(axis=0), 1, 0)
+            if not step.any():
                 return
-            self.sold[seller] += 1
-            self.sold[buyer] -= 1
-            for i in (seller, buyer):
-                more[i], less[i] = self._cost(i, 1, lows, highs), self._cost(i, -1, lows, highs)
+            self._move_cheapest(more, step)
+            self._move_cheapest(less, -step)
 
-    def _cost(self, i: int, step: int, lows: Sequence[int], highs: Sequence[int]) -> int | None:
-        """Return microgrid `i`'s cost in pico of selling `step` Wh more; None beyond its limits."""
-        now = self.sold[i]
-        then = now + step
-        if not lows[i] <= then <= highs[i]:
-            return None
-        problem, have = self.at[i], self.green[i]
+    def _move_cheapest(self, costs: IntArray, step: IntArray) -> None:
+        """Add each period's step to the sales of its cheapest microgrid."""
+        self.sold[costs.argmin(axis=0), np.arange(len(step))] += step
+
+    def _cost(self, step: IntArray | int) -> IntArray:
+        """Return each microgrid's cost in pico of selling `step` Wh more."""
+        now = self.sold
+        then = (now + step).clip(self.lows, self.highs)
         fees = self.fee_pico * (abs(then) - abs(now))
-        return problem.cost(have - then) - problem.cost(have - now) + fees
-
-
-def _order(cost: int | None) -> tuple[bool, int]:
-    """Return a sort key that puts low costs first and infeasible moves last."""
-    return (cost is None, cost or 0)
+        costs = self.problem.cost(self.green - then) - self.problem.cost(self.green - now) + fees
+        return np.where(then == now + step, costs, _INFEASIBLE)

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from functools import lru_cache
+from itertools import starmap
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -98,46 +99,32 @@ class Programme:
 
 @lru_cache(maxsize=4)
 def _matrix(kept: tuple[float, ...], periods: int, columns: int) -> Any:
-    """Build `Programme.matrix`, cached because a rolling market changes only the vectors.
+    """Build `Programme.matrix`, cached because solving one window needs it a dozen times.
 
     Columns after those of `Column` serve lower steps of green demand.
     """
-    balance = sparse.lil_array((1, columns))
-    balance[0, Column.SELL], balance[0, Column.PURCHASE] = 1.0, -1.0
-    balances = sparse.kron(sparse.eye_array(periods), balance)
-    before = sparse.lil_array((len(Row), columns))
-    before[Row.STORED, Column.CONTENT] = -1.0
-    earlier = sparse.kron(sparse.eye_array(periods, k=-1), before)
-    by_share = {
-        share: sparse.kron(sparse.eye_array(periods), _cell(share, columns)) + earlier
-        for share in set(kept)
-    }
-    chains = [by_share[share] for share in kept]
-    return sparse.csc_array(
-        sparse.vstack([sparse.block_diag(chains), sparse.hstack([balances] * len(kept))])
-    )
-
-
-def _cell(kept: float, columns: int) -> Any:
-    """Build the equations of one microgrid and period, without the previous content's term."""
-    cell = sparse.lil_array((len(Row), columns))
-    cell[[Row.GREEN, Row.POWER], len(Column) :] = 1.0
-    for row, column, value in (
-        *((Row.GREEN, column, 1.0) for column in (Column.EXPORT, Column.CURTAIL, Column.SELL)),
-        (Row.GREEN, Column.CHARGE, 1.0),
-        (Row.GREEN, Column.DISCHARGE, -1.0),
-        (Row.GREEN, Column.PURCHASE, -1.0),
-        *((row, Column.GREEN_DEMANDED, 1.0) for row in (Row.GREEN, Row.POWER)),
-        *((row, Column.GREEN_OTHER, 1.0) for row in (Row.GREEN, Row.POWER)),
-        (Row.POWER, Column.TURBINE, 1.0),
-        (Row.POWER, Column.BUY, 1.0),
-        (Row.STORED, Column.CONTENT, 1.0),
-        (Row.STORED, Column.CHARGE, -kept),
-        (Row.STORED, Column.DISCHARGE, 1.0),
-        (Row.STORED, Column.MISSING, -1.0),
-    ):
-        cell[row, column] = value
-    return cell
+    shape = (len(kept), periods)
+    cells = len(kept) * periods
+    # Indices of the variables and of the equations, by kind, microgrid and period.
+    variables = np.moveaxis(np.arange(cells * columns, dtype=np.int32).reshape(*shape, -1), -1, 0)
+    rows = np.moveaxis(np.arange(cells * len(Row), dtype=np.int32).reshape(*shape, -1), -1, 0)
+    balances = cells * len(Row) + np.arange(periods, dtype=np.int32)
+    serving = [Column.GREEN_DEMANDED, Column.GREEN_OTHER, *range(len(Column), columns)]
+    outlets = [Column.EXPORT, Column.CURTAIL, Column.SELL, Column.CHARGE]
+    terms: list[tuple[Any, Any, Any]] = [
+        (rows[Row.GREEN], variables[[*serving, *outlets]], 1.0),
+        (rows[Row.GREEN], variables[[Column.DISCHARGE, Column.PURCHASE]], -1.0),
+        (rows[Row.POWER], variables[[*serving, Column.TURBINE, Column.BUY]], 1.0),
+        (rows[Row.STORED], variables[[Column.CONTENT, Column.DISCHARGE]], 1.0),
+        (rows[Row.STORED], variables[Column.CHARGE], -np.array(kept)[:, np.newaxis]),
+        (rows[Row.STORED], variables[Column.MISSING], -1.0),
+        (rows[Row.STORED, :, 1:], variables[Column.CONTENT, :, :-1], -1.0),
+        (balances, variables[Column.SELL], 1.0),
+        (balances, variables[Column.PURCHASE], -1.0),
+    ]
+    parts = zip(*starmap(np.broadcast_arrays, terms), strict=True)
+    row, column, value = (np.concatenate(part, axis=None) for part in parts)
+    return sparse.csc_array((value, (row, column)), shape=(rows.size + periods, variables.size))
 
 
 def programme_of(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Programme:
