@@ -22,7 +22,7 @@ from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules.device_limits import read_power_range
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
-from gridpact.ledger.rules.timetable import Schedule, schedule_key
+from gridpact.ledger.rules.timetable import DayPlan, Schedule, find_plan, schedule_key
 from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.dispatch import Dispatch
 from gridpact.operations.agents.history import SlotEnergy
@@ -134,6 +134,13 @@ def count_slots(context: Context, phase: Phase) -> tuple[int, ...]:
     schedule = context.view.get(schedule_key(context.market.market), Schedule)
     index = OPEN_PHASES.index(phase)
     return tuple([day.reached[index] for day in schedule.days]) if schedule else ()
+
+
+def list_coming_plans(view: LedgerView, market: Market, now_s: int) -> list[DayPlan]:
+    """Return the days that have not ended, without the weeks that may wait for their readings."""
+    schedule = view.get(schedule_key(market.market), Schedule)
+    starts = [day.start_s for day in schedule.days if day.end_s > now_s] if schedule else []
+    return [plan for start_s in starts if (plan := find_plan(view, market, start_s))]
 
 
 def load_agent(mechanism: str) -> MarketAgent[Any]:

@@ -21,11 +21,17 @@ from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.meters import active_meters, service_days
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.terms import get_terms
-from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, schedule_key
+from gridpact.ledger.rules.timetable import DayPlan, Schedule, schedule_key
 from gridpact.ledger.rules.transactions import ORDER_BATCH_SINCE, Kind
 from gridpact.node.client.submitter import Author
 from gridpact.operations.agents.battery import BatteryReport
-from gridpact.operations.agents.contract import AgentContext, MarketAgent, MemberView, load_agent
+from gridpact.operations.agents.contract import (
+    AgentContext,
+    MarketAgent,
+    MemberView,
+    list_coming_plans,
+    load_agent,
+)
 from gridpact.operations.agents.forecast import HISTORY_DAYS, Forecaster
 from gridpact.operations.agents.history import History, SlotEnergy
 from gridpact.operations.agents.instructions import (
@@ -202,7 +208,7 @@ class MemberAgent:
         if terms is None or plan is None:
             return
         zone = zone_of(terms.time_zone)
-        days = [day for day in list_plans(view, market) if day.day.end_s > now_s]
+        days = list_coming_plans(view, market, now_s)
         slots = dict(_list_tradable_slots(context, days))
         if instructions.trade:
             yield from plan_preferences(context, instructions)

@@ -14,8 +14,8 @@ from msgspec import Meta
 from gridpact.core.codec import Name, sha256
 from gridpact.core.model import Phase, Role, Side
 from gridpact.ledger.rules.calendar import end_of_slot_s
-from gridpact.ledger.rules.keys import position_key
-from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, schedule_key
+from gridpact.ledger.rules.keys import metering_key, position_key
+from gridpact.ledger.rules.timetable import DayPlan, Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.acceptance import (
     ACCEPTANCES_MAX,
@@ -41,7 +41,7 @@ from gridpact.markets.bilateral.offers import (
 )
 from gridpact.markets.bilateral.rules import price_band
 from gridpact.markets.bilateral.terms import ContractBody, Deal, SlotDeals
-from gridpact.operations.agents.contract import AgentContext, MarketAgent
+from gridpact.operations.agents.contract import AgentContext, MarketAgent, list_coming_plans
 from gridpact.operations.agents.instructions import Cents, PriceLimits, convert_cents
 from gridpact.operations.agents.limits import cap_wh
 from gridpact.operations.agents.quoting import StandingLimits
@@ -83,7 +83,7 @@ class _Candidate(NamedTuple):
 
 def plan_contracts(context: _Context) -> Iterator[Step]:
     """Offer and accept contracts for each day whose first gate is still open."""
-    for plan in list_plans(context.view, context.market):
+    for plan in list_coming_plans(context.view, context.market, context.now_s):
         first = context.slots.get(plan.day.start_s)
         if first is None or first.phase is not Phase.OPEN:
             continue
@@ -102,10 +102,14 @@ def plan_contracts(context: _Context) -> Iterator[Step]:
 def _report_unknown_members(context: _Context, since_s: int) -> Iterator[OverdueWork]:
     instructions = context.instructions
     for name in sorted({*instructions.sell_to, *instructions.buy_from, *instructions.prefer}):
-        party = context.view.party(name)
-        if party is None or not party.roles & Role.MEMBER:
+        if not _is_member(context.view, name):
             what = f"find the member {name}, whom the instructions of {context.member} name"
             yield OverdueWork(what, since_s, context.member)
+
+
+def _is_member(view: LedgerView, name: str) -> bool:
+    party = view.party(name)
+    return party is not None and bool(party.roles & Role.MEMBER)
 
 
 def _offer(context: _Context, plan: DayPlan) -> Iterator[Request]:
@@ -113,8 +117,10 @@ def _offer(context: _Context, plan: DayPlan) -> Iterator[Request]:
     instructions, market, first_s = context.instructions, context.market.market, plan.day.start_s
     lowest = StandingLimits.from_instructions(instructions).sell_above_micro_per_kwh
     key = position_key(BINDING_OFFERS, context.member, market, first_s)
+    if lowest is None or context.view.get(key, BindingOffers):
+        return
     band = _find_common_band(context, plan)
-    if lowest is None or not band or lowest > band[-1] or context.view.get(key, BindingOffers):
+    if not band or lowest > band[-1]:
         return
     energy_wh = _list_uncontracted_wh(context, plan, Side.OFFER)
     if sum(energy_wh) < CONTRACT_MIN_WH:
@@ -157,7 +163,11 @@ def _list_candidates(context: _Context, plan: DayPlan) -> Iterator[_Candidate]:
     if highest is None:
         return
     order, band = instructions.prefer, _find_common_band(context, plan)
-    for seller in set(instructions.buy_from or view.holders(Role.MEMBER)) - {member}:
+    # Only metered members can sell. They have an index, while `holders` searches the whole state.
+    sellers = instructions.buy_from or [
+        name for name in view.list_names(metering_key("")) if _is_member(view, name)
+    ]
+    for seller in set(sellers) - {member}:
         for offer in list_open_offers(view, seller, context.market.market, plan.day.start_s):
             price = offer.price_micro_per_kwh
             if offer.side == Side.OFFER and price <= highest and price in band:
@@ -216,7 +226,8 @@ def watch_acceptances(context: Context) -> Hashable:
     view, market, member, *_ = context
     schedule = view.get(schedule_key(market.market), Schedule)
     phase = view.phase
-    days = schedule.days if schedule else []
+    # A day's acceptances are deleted at its first gate.
+    days = [day for day in schedule.days if day.end_s > context.now_s] if schedule else []
     by_day = (_list_accepted(view, member, market.market, day.start_s) for day in days)
     return tuple((len(offers), _is_pending(phase, offers)) for offers in by_day if offers)
 

@@ -73,5 +73,5 @@ class Trade:
         now = self.sold
         then = (now + step).clip(self.lows, self.highs)
         fees = self.fee_pico * (abs(then) - abs(now))
-        costs = self.problem.cost(self.green - then) - self.problem.cost(self.green - now) + fees
-        return np.where(then == now + step, costs, _INFEASIBLE)
+        before, after = self.problem.cost(self.green - np.array([now, then]))
+        return np.where(then == now + step, after - before + fees, _INFEASIBLE)

@@ -45,13 +45,15 @@ def plan_requests(context: AgentContext[RequestInstructions]) -> Iterator[Reques
             for start_s in unordered
             if view.value(position_key(prefix, member, market, start_s)) is None
         ]
-    calls = {start_s: view.get(call_key(market, start_s), SupplyCall) for start_s in unordered}
-    unordered = [
-        s for s in unordered if calls[s] is not None or context.slots[s].phase is Phase.OPEN
-    ]
+    calls: dict[int, SupplyCall | None] = {}
+    for start_s in unordered:
+        if context.slots[start_s].phase is Phase.OPEN:
+            calls[start_s] = None  # A call exists only between a gate and its clearing.
+        elif call := view.get(call_key(market, start_s), SupplyCall):
+            calls[start_s] = call
     limits = StandingLimits.from_instructions(context.instructions)
     payer, now_ms = request_rules(context.market).fee_payer, context.now_s * MS_PER_S
-    for start_s, net_wh in context.forecast_net_wh(unordered).items():
+    for start_s, net_wh in context.forecast_net_wh(calls).items():
         call, tariff = calls[start_s], context.slots[start_s].tariff
         if not (net_wh < 0 if call is None else net_wh > 0):
             continue
