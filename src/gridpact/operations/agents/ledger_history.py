@@ -8,11 +8,15 @@ from functools import lru_cache
 
 from gridpact.core.model import Quality
 from gridpact.ledger.days.day_files import read_day_file, sum_points
-from gridpact.ledger.days.trading import TradedDay, traded_key
+from gridpact.ledger.days.trading import TradedDay, TradedSlot, traded_key
 from gridpact.ledger.days.types import DayEnergy, energy_key
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.duty import Context
+
+_Versions = dict[str, tuple[int, int]]
+"""Version of the imported readings and number of settled slots, by day."""
 
 
 @lru_cache(maxsize=1)
@@ -28,38 +32,55 @@ def _list_days(today: date, zone: tzinfo, length_s: int) -> list[tuple[str, rang
     ]
 
 
+def _read_versions(
+    state: StateReader, member: str, market: str, days: list[tuple[str, range]], known: _Versions
+) -> _Versions:
+    versions = {}
+    for day, starts in days:
+        imported = state.get(energy_key(member, market, day), DayEnergy)
+        version = imported.version if imported else 0
+        # A fully settled day gets no further slots, and its record is slow to decode.
+        if known.get(day) == (version, len(starts)):
+            versions[day] = known[day]
+        else:
+            versions[day] = version, len(_list_settled(state, member, market, day))
+    return versions
+
+
+def _list_settled(state: StateReader, member: str, market: str, day: str) -> list[TradedSlot]:
+    traded = state.get(traded_key(member, market, day), TradedDay)
+    return traded.slots if traded else []
+
+
 class LedgerHistory:
     """Incremental reader of a member's meter readings on the ledger, for new or corrected days."""
 
     def __init__(self) -> None:
-        self._versions: dict[str, tuple[int, int]] = {}
-        """Version of the imported readings and number of settled slots, by day."""
+        self._versions: _Versions = {}
 
     def read_changes(self, context: Context, zone: tzinfo) -> Iterator[SlotEnergy]:
         """Yield the slots of each changed day. Imported readings override settled ones."""
         view, market, member, now_s, *_ = context
         today = datetime.fromtimestamp(now_s, zone).date()
-        known, self._versions = self._versions, {}
+        days = _list_days(today, zone, market.slot_length_s)
+        known = self._versions
+        # Some markets forecast at every gate, but readings arrive once a day or month.
+        self._versions = view.recall(
+            ("readings of", member), _read_versions, member, market.market, days, known
+        )
         measured = Quality.MEASURED
-        for day, starts in _list_days(today, zone, market.slot_length_s):
-            imported = view.get(energy_key(member, market.market, day), DayEnergy)
-            version = imported.version if imported else 0
-            # The record of a fully settled day never changes, and is slow to decode.
-            if known.get(day) == (version, len(starts)):
-                self._versions[day] = known[day]
-                continue
-            traded = view.get(traded_key(member, market.market, day), TradedDay)
-            settled = traded.slots if traded else []
-            self._versions[day] = version, len(settled)
+        for day, starts in days:
             if self._versions[day] == known.get(day):
                 continue
-            file = imported and read_day_file(view, market.market, member, day)
+            version, _ = self._versions[day]
+            file = read_day_file(view, market.market, member, day) if version else None
             # A metering point without values would look like one without energy.
             if file and file.points and not file.missing:
                 readings = sum_points(file.points, range(starts.start, starts.stop), starts)
                 for start_s, reading in zip(starts, readings, strict=True):
                     yield SlotEnergy(start_s, reading.import_wh, reading.export_wh, measured)
             else:
+                settled = _list_settled(view, member, market.market, day)
                 # Estimates would teach the agent that a dead meter means a quiet household.
                 for slot in (slot for slot in settled if not slot.estimated):
                     yield SlotEnergy(slot.start_s, slot.import_wh, slot.export_wh, measured)
