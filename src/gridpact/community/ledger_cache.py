@@ -11,25 +11,19 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.ledger_disk import LOADED_ARCHIVE, MEMBER_DAYS, MEMBER_SLOTS, DiskEntries
+from gridpact.community.ledger_disk import MEMBER_DAYS, MEMBER_SLOTS, ArchiveIndex, DiskEntries
 from gridpact.community.ledger_state import Block, LedgerState
 from gridpact.ledger.app.day_kinds import DAY_KINDS
 from gridpact.ledger.archive.types import SLOT_NAMESPACES, TRADING_DAY_NAMESPACES
 from gridpact.ledger.kernel.archive import ARCHIVE
 from gridpact.ledger.kernel.envelope import Envelope
-from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.kernel.proofs import ProofFile
 from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.markets.sharing.days.handlers import DAY_KINDS as SETTLEMENT_KINDS
 from gridpact.node.client.submission import has_node, runs_by_itself, send
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger, ResidentState
-from gridpact.node.storage.state_ranges import (
-    decode_rows,
-    stream_archived,
-    stream_archived_period_bills,
-    stream_live_except,
-)
+from gridpact.node.storage.state_ranges import decode_rows, stream_live_except
 from gridpact.node.storage.store import DATABASE
 from gridpact.node.verification.prover import prove_states
 
@@ -101,8 +95,7 @@ class LedgerCache:
         """
         self._with_archive = with_archive
         self._state = LedgerState({})
-        self._archive: dict[str, Entry] = {}
-        self._last_archived_day = ""
+        self._archive = ArchiveIndex()
         self._archive_version: object = None
         self._resident = ResidentState()
         self._is_writing = False
@@ -119,8 +112,9 @@ class LedgerCache:
         with self._lock, store.one_moment():
             block, old = read_block(store), self._state
             if block != old.block and not self._is_writing:
-                entries = self._read_archive(store) | self._read_live(store)
-                disk = DiskEntries.survey(store, self._last_archived_day)
+                archive = self._read_archive(store)
+                entries = archive.day_entries | self._read_live(store)
+                disk = DiskEntries.survey(store, archive)
                 self._state = LedgerState(entries, old, block, disk)
             return self._state
 
@@ -176,15 +170,11 @@ class LedgerCache:
         entries.update(decode_rows(store, rows, old.loaded, _ENCODED))
         return entries
 
-    def _read_archive(self, store: LedgerStore) -> dict[str, Entry]:
+    def _read_archive(self, store: LedgerStore) -> ArchiveIndex:
         # Archiving changes the root of a period, and an erasure closes an account.
         roots: Mapping[str, bytes] = dict(store.public_rows(f"{ARCHIVE}/", f"{ARCHIVE}0"))
         version = store.genesis, roots, store.keys_with_prefix("closure/")
         if self._with_archive and version != self._archive_version:
-            parts = [stream_archived(store, f"{name}/") for name in LOADED_ARCHIVE]
-            rows = chain(*parts, stream_archived_period_bills(store))
-            self._archive = dict(decode_rows(store, rows, self._state.loaded))
-            days = (parse_last_part(key) for key in self._archive if key.startswith("day/"))
-            self._last_archived_day = max(days, default="")
+            self._archive = ArchiveIndex.read(store, self._archive.day_entries)
             self._archive_version = version
         return self._archive

@@ -63,11 +63,11 @@ def unsettled_days(office: Office) -> set[date]:
 
 def find_first_correctable_day(office: Office) -> date:
     """Return the day after the last one whose settlement is final."""
-    ended = [day for day, sums in office.entries.days.items() if sums.ended]
+    ended = [day for day in office.entries.days if day not in office.entries.open_days]
     return ended[-1] + timedelta(days=1) if ended else FIRST_DATE
 
 
 def list_ended_days(office: Office) -> list[date]:
     """Return the billed days that have ended, and so are final, in order."""
-    days = office.entries.days
-    return [day for day in filter(office.settings.bills_day, days) if days[day].ended]
+    days = filter(office.settings.bills_day, office.entries.days)
+    return [day for day in days if day not in office.entries.open_days]

@@ -11,7 +11,14 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from gridpact.community.ledger_disk import MEMBER_DAYS, DiskEntries
 from gridpact.core.model import Bill, CreditNote
 from gridpact.ledger.app.transaction_types import LEAVES
-from gridpact.ledger.days.types import CommunityDay, DayEnergy, Issued, MemberDay, Membership
+from gridpact.ledger.days.types import (
+    CommunityDay,
+    DayEnergy,
+    Issued,
+    MemberDay,
+    Membership,
+    issued_key,
+)
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.key_parts import (
     BillKey,
@@ -40,6 +47,25 @@ class _Group(dict[str, Entry]):
         super().__init__(entries)
         self.results: dict[object, Any] = {}
         """Values that were derived from these entries."""
+
+
+class _SettledDays(Mapping[date, CommunityDay]):
+    """The sums and prices by day. Those of an archived day are decoded on each use."""
+
+    def __init__(self, entries: dict[date, Entry]) -> None:
+        self._entries = entries
+
+    def __getitem__(self, day: date) -> CommunityDay:
+        return cast("CommunityDay", self._entries[day].value)
+
+    def __contains__(self, day: object) -> bool:
+        return day in self._entries
+
+    def __iter__(self) -> Iterator[date]:
+        return iter(self._entries)
+
+    def __len__(self) -> int:
+        return len(self._entries)
 
 
 class LedgerState(Mapping[str, Entry]):
@@ -155,12 +181,20 @@ class LedgerState(Mapping[str, Entry]):
         return sorted({date.fromisoformat(day) for day, group in groups if group})
 
     @cached_property
-    def days(self) -> dict[date, CommunityDay]:
+    def days(self) -> Mapping[date, CommunityDay]:
         """The sums and prices of the settled days, in order."""
-        return {
-            date.fromisoformat(parse_last_part(key)): value
-            for key, value in self.select("day", CommunityDay).items()
-        }
+        entries = sorted(self.list_loaded("day"), key=lambda item: item[0])
+        return _SettledDays({_parse_day(key): entry for key, entry in entries})
+
+    @cached_property
+    def open_days(self) -> frozenset[date]:
+        """The settled days that have not ended."""
+        archived = self._disk.archive.day_entries  # Only a simulation can open one of these again.
+        return frozenset(
+            _parse_day(key)
+            for key, entry in self.list_loaded("day")
+            if archived.get(key) is not entry and not cast("CommunityDay", entry.value).ended
+        )
 
     @property
     def memberships(self) -> dict[str, Membership]:
@@ -168,9 +202,14 @@ class LedgerState(Mapping[str, Entry]):
         terms = self.select("membership", Membership)
         return {owner_of(key): value for key, value in terms.items()}
 
-    @property
+    @cached_property
     def bills(self) -> dict[BillKey, Bill]:
-        """The members' bills, sorted by member and name, without those of archived days."""
+        """The members' bills, sorted by member and name. This reads all archived periods."""
+        return self._index_with_archive("bill", Bill)
+
+    @property
+    def live_bills(self) -> dict[BillKey, Bill]:
+        """The members' bills that are not archived, sorted by member and name."""
         return self._index_bills("bill", Bill)
 
     @property
@@ -178,15 +217,28 @@ class LedgerState(Mapping[str, Entry]):
         """The corrections of a market's daily bills, without those of archived days."""
         return self._index_bills("credit", CreditNote)
 
-    @property
+    @cached_property
     def issued(self) -> dict[BillKey, Issued]:
-        """The numbers and totals of the documents that closed a bill."""
-        return self._index_bills("issued", Issued)
+        """The numbers and totals of each closed bill. This reads all archived periods."""
+        return self._index_with_archive("issued", Issued)
 
-    @property
+    def stream_issued(self) -> Iterator[tuple[BillKey, Issued]]:
+        """Yield the items of `issued` in any order, without keeping the archived ones decoded."""
+        yield from self._index_bills("issued", Issued).items()
+        for name, entries in self._disk.archive.issued.items():
+            for member, entry in entries.items():
+                yield BillKey(member, name), cast("Issued", entry.value)
+
+    def is_issued(self, key: BillKey) -> bool:
+        """Return whether `issued` has a bill, without reading the archive."""
+        archived = self._disk.archive.issued.get(key.name, ())
+        return key.member in archived or issued_key(*key) in self.loaded
+
+    @cached_property
     def issued_periods(self) -> frozenset[str]:
         """The names of the bills that are closed for any member."""
-        return self._derive("issued", "", "names", lambda _: frozenset(k.name for k in self.issued))
+        live = (parse_last_part(key) for key, _ in self.list_loaded("issued"))
+        return frozenset((*live, *self._disk.archive.issued))
 
     def summarize_day(
         self, namespace: str, day: date, summarize: Callable[[Mapping[str, Any]], Result]
@@ -221,6 +273,14 @@ class LedgerState(Mapping[str, Entry]):
 
         return self._derive(namespace, "", "bills", index)
 
+    def _index_with_archive(
+        self, namespace: str, wire_type: type[WireType]
+    ) -> dict[BillKey, WireType]:
+        if not (archived := self._disk.archive.period_entries):
+            return self._index_bills(namespace, wire_type)
+        values = _select_values((*archived.items(), *self.list_loaded(namespace)), wire_type)
+        return {parse_bill_key(key): values[key] for key in values if key not in self._deleted}
+
     def _derive(
         self, namespace: str, day: str, name: object, compute: Callable[[_Group], Result]
     ) -> Result:
@@ -228,6 +288,10 @@ class LedgerState(Mapping[str, Entry]):
         if name not in group.results:
             group.results[name] = compute(group)
         return cast("Result", group.results[name])
+
+
+def _parse_day(key: str) -> date:
+    return date.fromisoformat(parse_last_part(key))
 
 
 def _get_owner(key: str) -> str:

@@ -63,6 +63,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.tariffs.steps import TariffSteps
     from gridpact.ledger.kernel import Entry
+    from gridpact.ledger.kernel.key_parts import BillKey
 
 SETTINGS, KEY, LEDGER = "community.toml", "office-key.json", "ledger"
 OFFICE, MARKET = "office", "community"
@@ -318,7 +319,11 @@ class Office:
 
     def open_days(self) -> list[date]:
         """Return the days that are settled and can still be corrected."""
-        return [day for day, sums in self.entries.days.items() if not sums.ended]
+        return sorted(self.entries.open_days)
+
+    def list_recent_bills(self) -> list[BillKey]:
+        """Return the ledger's bills, without archived ones if the office has invoiced them all."""
+        return list(self.entries.live_bills if self.has_only_own_bills else self.entries.bills)
 
     def issued_periods(self) -> set[str]:
         """Return the billing periods that are closed."""

@@ -43,7 +43,7 @@ from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.blocked_debits import DebitForecast
 from gridpact.community.periods.design import Design, save_design
-from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
+from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, read_closed_bills
 from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
 from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.trading.market_days import project_billing
@@ -139,7 +139,9 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
         day_before = settings.days_of(self.period)[0] - timedelta(1)
         earlier = settings.period(day_before)
         is_settled = settings.bills_day(day_before) and settled_day(office, day_before) is not None
-        if is_settled and not (read_bills(office, earlier) or mode.is_before_start(earlier)):
+        if is_settled and not (
+            earlier in read_closed_bills(office) or mode.is_before_start(earlier)
+        ):
             text = Message(
                 "{period} is not billed yet. Usually the earlier period comes first.",
                 period=DayRange(*settings.days_of(earlier)),

@@ -71,8 +71,17 @@ def check_corrected_drafts(
     """Yield the findings on the corrections that the drafts of a period bill."""
     drafts = [MemberDocument(period, bill.member, d) for bill in bills for d in bill.documents]
     invoices = [item for item in drafts if item.document.kind == "invoice"]  # They show the status.
-    before, after = _read_deductions(office), _read_deductions(office, invoices)
-    yield from _report_input_vat(office, after.sum_lost() - before.sum_lost())
+    first_day, last_day = office.settings.days_of(period)
+    has_other_periods = any(
+        (line.adjustment and line.adjustment.period)
+        or not first_day <= (line.first_day or first_day) <= last_day
+        for item in invoices
+        for line in item.document.lines
+    )
+    # No stored credit note has rows of a period that is not closed yet.
+    if has_other_periods or (invoices and period in read_closed_bills(office)):
+        before, after = _read_deductions(office), _read_deductions(office, invoices)
+        yield from _report_input_vat(office, after.sum_lost() - before.sum_lost())
     yield from check_draft_accounts(office, (item.document for item in drafts))
 
 
@@ -106,7 +115,7 @@ def check_missing_replacements(office: Office, bills: Sequence[ClosedBill]) -> I
 def check_unknown_rows(office: Office, bills: Sequence[ClosedBill]) -> Iterator[Finding]:
     """Ask before a replacement leaves out a recovered row whose origin the records lack."""
     replaced = {bill.replaced_number for bill in bills}
-    for _, _, document in issued_documents(office):
+    for _, _, document in issued_documents(office) if any(replaced) else ():
         for line in document.lines if document.number in replaced else ():
             if line.type == "manual" and line.adjustment and line.adjustment.key == UNKNOWN_ROW:
                 text = Message(

@@ -130,6 +130,13 @@ def select_entries(db: Connection, condition: str = "1") -> dict[int, Entry]:
     return dict(sorted(entries.items()))
 
 
+def select_booked_on(db: Connection, references: Iterable[str]) -> dict[int, Entry]:
+    """Return the entries that are or were booked on any of some payment references."""
+    query = "SELECT voucher_id FROM account_entries WHERE reference = ? AND voucher_id"
+    ids = {str(key) for reference in references for (key,) in db.execute(query, (reference,))}
+    return select_entries(db, f"id IN ({', '.join(ids)})") if ids else {}
+
+
 def import_payments(db: Connection, payments: Iterable[Payment]) -> None:
     """Store the payments of a folder of format 1."""
     for entry_id, payment in enumerate(payments, 1):

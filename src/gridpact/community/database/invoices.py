@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from datetime import date
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -24,7 +25,7 @@ from gridpact.ledger.days.types import issued_key
 from gridpact.ledger.supply.bills import parse_seller
 
 if TYPE_CHECKING:
-    from datetime import date
+    from collections.abc import Collection
     from sqlite3 import Connection
 
 
@@ -82,6 +83,7 @@ def select_bills(
     member: str | None = None,
     *,
     with_proofs: bool = True,
+    ids: range | None = None,
 ) -> dict[str, list[ClosedBill]]:
     """Return the closed bills by period and in the order of issue.
 
@@ -89,10 +91,13 @@ def select_bills(
         period: the only period to read.
         member: the only member whose bills to read.
         with_proofs: False leaves out the proofs, which are most of the data.
+        ids: the only rows to visit, since periods have no index.
     """
     condition = "period = coalesce(:period, period)"
     if member is not None:  # With `coalesce`, SQLite would not use the index of members.
         condition += " AND bills.member_id = :member"
+    if ids is not None:
+        condition += f" AND bills.id >= {ids.start} AND bills.id < {ids.stop}"
     values, documents = {"period": period, "member": member}, defaultdict(list)
     for bill_id, content in db.execute(
         "SELECT bill_id, content FROM invoices JOIN bills ON bills.id = bill_id"  # noqa: S608
@@ -130,6 +135,34 @@ def select_documents(db: Connection) -> list[tuple[str, str, Document]]:
     return [(period, member, _decode_document(content)) for period, member, content in rows]
 
 
+def select_by_references(
+    db: Connection, references: Collection[str]
+) -> list[tuple[str, str, Document]]:
+    """Return the documents of some payment references with period and member, by period."""
+    rows = db.execute(
+        "SELECT period, bills.member_id, content FROM invoices JOIN bills ON bills.id = bill_id"
+        " WHERE reference IN (SELECT value FROM json_each(?)) ORDER BY period, bill_id, sequence",
+        (msgspec.json.encode(list(references)).decode(),),
+    )
+    return [(period, member, _decode_document(content)) for period, member, content in rows]
+
+
+def select_with_one_off_fees(db: Connection) -> list[tuple[str, str, Document]]:
+    """Return at least the documents that bill a one-off fee, and their cancellations."""
+    rows = db.execute("SELECT reference, content FROM invoices")
+    return select_by_references(db, {name for name, content in rows if b'"one_off_fee"' in content})
+
+
+def select_issued_between(db: Connection, after: date, until: date) -> list[tuple[date, str]]:
+    """Return the date and number of each document that is dated after one day, up to another."""
+    rows = db.execute(
+        "SELECT json_extract(CAST(content AS TEXT), '$.issued') AS issued, number FROM invoices"
+        " WHERE issued > ? AND issued <= ?",
+        (str(after), str(until)),
+    )
+    return [(date.fromisoformat(day), number) for day, number in rows]
+
+
 def select_latest_document(db: Connection, reference: str, until: date) -> Document | None:
     """Return the last document with a payment reference up to a day, if there is one."""
     query = "SELECT content FROM invoices WHERE reference = ? ORDER BY rowid DESC"
@@ -147,7 +180,7 @@ def select_awaited(db: Connection) -> dict[str, str]:
     """
     rows = db.execute(
         "SELECT reference, period FROM invoices JOIN bills ON bills.id = bill_id"
-        " WHERE cancels IS NOT NULL AND NOT EXISTS (SELECT 1 FROM bills AS other"
+        " WHERE cancels > '' AND NOT EXISTS (SELECT 1 FROM bills AS other"
         " WHERE other.member_id = bills.member_id"
         " AND other.name = replace(bills.name, '.cancelled-', '.replaced-'))"
         " ORDER BY period, bill_id"
@@ -177,6 +210,11 @@ def select_last_numbers(db: Connection) -> dict[str, str]:
     """Return the number of each issuer's latest document."""
     rows = db.execute("SELECT issuer, number, max(sequence) FROM invoices GROUP BY issuer")
     return {issuer: number for issuer, number, _ in rows}
+
+
+def has_seller_documents(db: Connection) -> bool:
+    """Return whether any document was issued in a member's name."""
+    return db.execute("SELECT 1 FROM invoices WHERE issuer > '' LIMIT 1").fetchone() is not None
 
 
 def select_last_serial(db: Connection, issuer: str = "") -> int:

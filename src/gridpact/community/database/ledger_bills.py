@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.billing_calendar import parse_first_day
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.decisions import read_reversed
+from gridpact.community.database.versions import read_version
 from gridpact.core.codec import sha256
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel.archive import archive_key
@@ -52,21 +53,27 @@ class LedgerBills:
     """Looks up the office's bills on the ledger, and the ledger's in the office's database."""
 
     def __init__(self, folder: Path, entries: LedgerState) -> None:
-        self._folder, self._entries, self._issued = folder, entries, entries.issued
+        self._folder = folder
+        self._entries = entries
+        self._version = read_version(folder)  # Read first, so that no result is older than it.
         self.reversed = read_reversed(folder)
 
     def locate(self, member: str, name: str) -> BillKey:
         """Return the key under which a bill of the office is closed on the ledger, or will be."""
         key = BillKey(member, name)
         while key in self.reversed or (
-            key not in self._issued and archive_key(key.name) in self._entries
+            not self._entries.is_issued(key) and archive_key(key.name) in self._entries
         ):
             key = BillKey(member, _derive_name(f"{key.period[:12]}.again", key.name))
         return key
 
     def is_closed(self, member: str, name: str) -> bool:
         """Return whether the ledger has closed a bill, and the office has not reversed that."""
-        return self.locate(member, name) in self._issued
+        return self._entries.is_issued(self.locate(member, name))
+
+    def list_unclosed(self) -> list[BillKey]:
+        """Return the office's bills that the ledger lacks, including those of erased members."""
+        return [key for key in _read_bills(self._folder) if not self.is_closed(*key)]
 
     def locate_reversal(self, key: BillKey) -> BillKey:
         """Return the key under which an entry's amount is taken back."""
@@ -74,7 +81,7 @@ class LedgerBills:
 
     def sum_posted(self, key: BillKey) -> int:
         """Return the nano-units that the reversal of an entry takes back; + is a credit."""
-        if (issued := self._issued.get(key)) is None:  # Its member was erased since.
+        if (issued := self._entries.issued.get(key)) is None:  # Its member was erased since.
             return 0
         if is_date(key.name):  # The lines of a daily bill are invoiced on a period's bill.
             return sum(charge.amount_nano for charge in issued.charges)
@@ -85,12 +92,20 @@ class LedgerBills:
         return [
             key
             for key in sorted(self.reversed)
-            if self.sum_posted(key) and self.locate_reversal(key) not in self._issued
+            if self.sum_posted(key) and not self._entries.is_issued(self.locate_reversal(key))
         ]
 
     @cached_property
     def unrecorded(self) -> dict[BillKey, Issued]:
         """The ledger's closed bills that the office neither has nor has reversed, oldest first."""
+        version = self._version
+        cached_version, bills = self._entries.results.get("unrecorded", (None, {}))
+        if version is None or version != cached_version:
+            bills = self._find_unrecorded()
+            self._entries.results["unrecorded"] = version, bills
+        return dict(bills)
+
+    def _find_unrecorded(self) -> dict[BillKey, Issued]:
         expected = {self.locate(*key): bill for key, bill in _read_bills(self._folder).items()}
         expected |= {self.locate_reversal(k): (1, [-self.sum_posted(k)]) for k in self.reversed}
 
@@ -101,14 +116,12 @@ class LedgerBills:
                 document.total_nano for document in issued.documents
             ]
 
-        unknown = (
-            (key, issued)
-            for key, issued in self._issued.items()
+        unknown = sorted(
+            (issued.first_number, len(issued.documents), key, issued)
+            for key, issued in self._entries.stream_issued()
             if key not in self.reversed and not is_expected(key, issued)
         )
-        return dict(
-            sorted(unknown, key=lambda item: (item[1].first_number, len(item[1].documents)))
-        )
+        return {key: issued for _, _, key, issued in unknown}
 
     def list_closed_names(self) -> set[str]:
         """Return the names of the office's closed bills, and of those that it may have lost."""

@@ -20,7 +20,7 @@ from gridpact.community.payments.balances import (
     dues,
     entries_of,
     find_account,
-    read_latest_documents,
+    read_due_documents,
     read_set_offs,
 )
 from gridpact.community.payments.holds import find_suggested_members
@@ -74,7 +74,8 @@ def _state_earlier_amounts(
     drafts = [draft for bill in bills for draft in bill.documents]
     included = {draft.reference for draft in drafts}
     included |= {amount.reference for draft in drafts for amount in draft.brought_forward or ()}
-    before, documents = read_set_offs(office), read_latest_documents(office)
+    before = read_set_offs(office)
+    documents = read_due_documents(office)
     # A payment may have come since the bank's last statement, so the calendar does not decide.
     known_until = booked_until(office) or date.min
     sums: Counter[tuple[str, str]] = Counter()

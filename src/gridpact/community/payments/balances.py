@@ -14,13 +14,14 @@ from gridpact.community.database.bank import (
     SETTLED,
     Entry,
     State,
+    select_booked_on,
     select_entries,
     select_refunds,
 )
 from gridpact.community.database.batches import select_all_batches
 from gridpact.community.database.cache import cache_accounts, cache_query
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.invoices import select_awaited, select_owners
+from gridpact.community.database.invoices import has_seller_documents, select_awaited, select_owners
 from gridpact.community.database.orders import select_attempts
 from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import parse_issuer
@@ -29,12 +30,17 @@ from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.payments.other_items import list_balances, list_sales_accounts
-from gridpact.community.periods.issue_log import MemberDocument, issued_documents
+from gridpact.community.periods.issue_log import (
+    MemberDocument,
+    issued_documents,
+    read_closed_bills,
+    read_documents,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
@@ -126,7 +132,40 @@ def read_set_offs(office: Office) -> dict[str, int]:
 @cache_accounts
 def account_items(office: Office) -> list[OpenItem]:
     """Return the owed and paid amounts of every payment reference; a set-off counts as paid."""
-    documents = [document for _, _, document in payable_documents(office)]
+    return _build_items(office, [document for _, _, document in payable_documents(office)])
+
+
+def list_items(office: Office, references: Collection[str]) -> list[OpenItem]:
+    """Return those of `account_items` that have some references, without reading all documents."""
+    if not references:
+        return []
+    with read_database(office.folder) as db:
+        has_sellers = has_seller_documents(db)
+    if has_sellers:
+        items = account_items(office)  # A sales account depends on all documents of its seller.
+    else:
+        items = _build_items(office, _read_payable(office, references))
+    return [item for item in items if item.reference in references]
+
+
+def _read_payable(office: Office, references: Collection[str]) -> list[Document]:
+    return [item for item in read_documents(office, references) if not item.is_direct]
+
+
+def find_due_references(office: Office) -> set[str]:
+    """Return the references with an open amount, or with an order that the bank has not booked."""
+    attempts = _read_attempts(office.folder)
+    sent = {name for name, own in attempts.items() if not all(item.is_booked for item in own)}
+    return sent.union(name for name, cents in _read_open_cents(office.folder).items() if cents)
+
+
+@cache_accounts
+def read_due_documents(office: Office) -> dict[str, Document]:
+    """Return the part of `read_latest_documents` whose references can be among the `dues`."""
+    return {item.reference: item for item in _read_payable(office, find_due_references(office))}
+
+
+def _build_items(office: Office, documents: Sequence[Document]) -> list[OpenItem]:
     balances, sales_accounts = list_balances(office), list_sales_accounts(office, documents)
     open_cents = _read_open_cents(office.folder)
     return [
@@ -142,9 +181,8 @@ def payable_items(office: Office) -> list[OpenItem]:
     already in a SEPA file are not subtracted.
     """
     held = {*to_replace(office), *unconfirmed_refunds(office)}
-    return [
-        item for item in account_items(office) if item.open_cents and item.reference not in held
-    ]
+    items = list_items(office, find_due_references(office) - held)
+    return [item for item in items if item.open_cents]
 
 
 @cache_accounts
@@ -154,26 +192,29 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
     An item is overpaid if more was received for it than its documents ever asked for. A credit
     note, or the balance left by a smaller replacement of a paid invoice, needs no confirmation.
     """
+    credited = {name for name, cents in _read_open_cents(office.folder).items() if cents < 0}
+    with read_database(office.folder) as db:
+        confirmed = select_refunds(db)
+        entries = select_booked_on(db, credited)
+    credited &= {name for entry in entries.values() for name, _ in entry.payment.parts}
     owed_cents: dict[str, int] = defaultdict(int)
     asked_cents: dict[str, int] = defaultdict(int)
-    for _, _, document in payable_documents(office):
+    for document in _read_payable(office, credited):
         reference = document.reference
         owed_cents[reference] += document.owed_cents * (1 if document.kind == "invoice" else -1)
         owed_cents[reference] -= document.netted_cents
         asked_cents[reference] = max(asked_cents[reference], owed_cents[reference])
     amounts: dict[str, list[int]] = defaultdict(list)
     written_off = set()  # never received, so not refunded automatically
-    for entry in entries_of(office).values():
-        for reference, cents in entry.payment.parts:
+    for entry in entries.values():
+        for reference, cents in (part for part in entry.payment.parts if part[0] in credited):
             if entry.state is State.WRITE_OFF:
                 written_off.add(reference)
             if -cents in amounts[reference]:  # a return cancels the payment that came back
                 amounts[reference].remove(-cents)
             else:
                 amounts[reference].append(cents)
-    with read_database(office.folder) as db:
-        confirmed = select_refunds(db)
-    refunds, items = {}, {item.reference: item for item in account_items(office)}
+    refunds, items = {}, {item.reference: item for item in list_items(office, credited)}
     for reference, paid in amounts.items():
         item = items[reference]
         refund_cents = -item.open_cents
@@ -283,13 +324,22 @@ def _list_uninvoiced(office: Office, last_day: date) -> set[str]:
         if any(holding.first_day <= last_day for holding in person.member.points)
     } - {
         member
-        for _, member, item in issued_documents(office)
+        for member, item in _list_last_documents(office)
         if (item.last_day, item.kind) == (last_day, "invoice") and not item.organiser
     }
 
 
 def _find_last_day(office: Office) -> date:
-    return max((item.document.last_day for item in issued_documents(office)), default=date.min)
+    return max((item.last_day for _, item in _list_last_documents(office)), default=date.min)
+
+
+def _list_last_documents(office: Office) -> list[tuple[str, Document]]:
+    """Return the documents of the latest period that has any, each with its member's id."""
+    closed = read_closed_bills(office)
+    for period in sorted(closed, key=office.settings.days_of, reverse=True):
+        if documents := [(bill.member, item) for bill in closed[period] for item in bill.documents]:
+            return documents
+    return []
 
 
 @cache_accounts
@@ -300,8 +350,8 @@ def _read_dues(office: Office) -> list[Due]:
 def _list_dues(office: Office) -> Iterator[Due]:
     attempts = _read_attempts(office.folder)
     held, unconfirmed = to_replace(office), unconfirmed_refunds(office)
-    documents = read_latest_documents(office)
-    for item in account_items(office):
+    documents = read_due_documents(office)
+    for item in list_items(office, find_due_references(office)):
         reference, rest_cents = item.reference, item.open_cents
         for attempt in attempts.get(reference, ()):
             if not attempt.is_booked:  # even if the item was cancelled or paid otherwise since

@@ -10,7 +10,12 @@ from gridpact.community.banking.attempts import Attempt
 from gridpact.community.banking.items import BatchItem
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions
-from gridpact.community.payments.balances import account_items, entries_of, read_owners
+from gridpact.community.payments.balances import (
+    entries_of,
+    find_due_references,
+    list_items,
+    read_owners,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator, Mapping, Sequence
@@ -27,8 +32,11 @@ def list_lost_attempts(
     Args:
         answered: the entries for which a person has entered a return reason.
     """
-    items = {item.reference: item for item in account_items(office)}
     entries = [entry for entry in entries_of(office).values() if entry.is_from_bank]
+    returns = (entry for entry in entries if entry.row.reason or entry.id in answered)
+    returned = {reference for entry in returns for reference, _ in entry.payment.parts}
+    references = returned | find_due_references(office)
+    items = {item.reference: item for item in list_items(office, references)}
     parts = {part for entry in entries for part in entry.payment.parts}
     for entry in entries:
         for reference, cents in entry.payment.parts:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.bill_items import get_day
 from gridpact.community.billing_calendar import parse_first_day
+from gridpact.community.database.closed_bills import ClosedBills
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.periods.issue_log import name_bill
 from gridpact.core.codec import decode
@@ -57,21 +58,21 @@ class BillLines:
         self._moved_to: dict[tuple[str, str], list[BillLine]] = defaultdict(list)
         self._moved: dict[str, set[BillLine]] = defaultdict(set)
         self._deferred: dict[str, dict[str, list[BillLine]]] = defaultdict(dict)
-        for period, bills in closed.items():
-            for bill in bills:
+        for period in closed.list_rearranged() if isinstance(closed, ClosedBills) else closed:
+            for bill in closed[period]:
                 self._moved_to[bill.member, name_bill(period, bill.seller)] += bill.moved
                 self._moved[bill.member].update(bill.moved)
                 if bill.deferred:
                     self._deferred[bill.member][bill.bill or period] = bill.deferred
         self._open_bills: dict[str, list[str]] = defaultdict(list)
         self._open_seller_bills: dict[str, list[str]] = defaultdict(list)
-        issued, ledger = office.entries.issued, LedgerBills(office.folder, office.entries)
+        ledger = LedgerBills(office.folder, office.entries)
         # The office has not invoiced the lines of a bill that somebody else has closed.
         foreign = () if office.has_only_own_bills else ledger.unrecorded
-        for key in office.entries.bills:
+        for key in office.entries.bills if ledger.reversed else office.list_recent_bills():
             member, name = key
             own_key = ledger.locate(member, name) if key in ledger.reversed else key
-            if key in ignored or (own_key in issued and own_key not in foreign):
+            if key in ignored or (office.entries.is_issued(own_key) and own_key not in foreign):
                 continue
             if parse_seller(name) and has_supply_contracts(office.market):
                 self._open_seller_bills[member].append(name)

@@ -156,7 +156,7 @@ def _compare_members(facts: BillingFacts, period: str) -> Iterator[Difference]:
     if records := read_ended_holdings(office.folder):
         settled = office.entries.days
         billed = filter(office.settings.bills_day, days_between(*office.settings.days_of(period)))
-        days = [day for day in billed if day in settled and settled[day].ended]
+        days = [day for day in billed if day in settled and day not in office.entries.open_days]
         for member, changes in compare_holdings(records, facts.people.values(), days).items():
             subject = Message(
                 "Metering points and prices of {name}", name=facts.people[member].member.name

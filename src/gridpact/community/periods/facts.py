@@ -9,7 +9,10 @@ from datetime import date, timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing_calendar import parse_first_day
+from gridpact.community.database.cache import cache_query
 from gridpact.community.database.ended_holdings import read_ended_holdings
+from gridpact.community.database.invoices import select_with_one_off_fees
 from gridpact.community.database.manual_rows import ManualRow, read_manual_rows
 from gridpact.community.database.period_facts import FeeSchedule, PeriodFacts, read_period_facts
 from gridpact.community.invoicing.references import parse_issuer
@@ -31,12 +34,33 @@ from gridpact.core.text.translation import Translator
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
-    from gridpact.community.invoicing import Vat
+    from gridpact.community.invoicing import Document, Vat
     from gridpact.community.member_types import GroupSteps, Member, Person
     from gridpact.community.office import Office
     from gridpact.core.text.translation import Message
+
+_read_with_one_off_fees = cache_query(select_with_one_off_fees)
+
+
+def _index_lines(issued: Sequence[tuple[str, str, Document]]) -> dict[Series, list[BilledLine]]:
+    """Sort the lines of documents into series. Each document comes with its period and member."""
+    lines: dict[Series, list[BilledLine]] = defaultdict(list)
+    cancelled = {document.cancels for _, _, document in issued}
+    for period, member, document in issued:
+        if not document.cancels and document.purpose != "penalties":
+            issuer = parse_issuer(document.number) if document.organiser else ""
+            lines[Series(member, document.kind, issuer)] += (
+                BilledLine(
+                    line.restore_category(),
+                    line.first_day or document.first_day,
+                    line.last_day or document.last_day,
+                    *(period, document, document.number not in cancelled),
+                )
+                for line in document.lines
+            )
+    return dict(lines)
 
 
 class BillingFacts:
@@ -50,6 +74,8 @@ class BillingFacts:
     def __init__(self, office: Office, fee_label: Message, first_day: date) -> None:
         self.office, self._fee_label, self._first_day = office, fee_label, first_day
         self.closed = read_closed_bills(office)
+        self._lines: dict[str, dict[Series, list[BilledLine]]] = {}
+        self._later_periods: dict[str, list[str]] = {}
         self.stored = read_period_facts(office.folder)
         self.changed: dict[str, PeriodFacts] = {}
         """Facts that replace the stored ones in a plan, or are inferred because none are stored."""
@@ -75,22 +101,38 @@ class BillingFacts:
     def lines(self) -> dict[Series, list[BilledLine]]:
         """The lines of all invoices and credit notes but penalties, ordered by period."""
         lines: dict[Series, list[BilledLine]] = defaultdict(list)
-        for period, bills in self.closed.items():
-            issued = [(bill.member, document) for bill in bills for document in bill.documents]
-            cancelled = {document.cancels for _, document in issued}
-            for member, document in issued:
-                if not document.cancels and document.purpose != "penalties":
-                    issuer = parse_issuer(document.number) if document.organiser else ""
-                    lines[Series(member, document.kind, issuer)] += (
-                        BilledLine(
-                            line.restore_category(),
-                            line.first_day or document.first_day,
-                            line.last_day or document.last_day,
-                            *(period, document, document.number not in cancelled),
-                        )
-                        for line in document.lines
-                    )
+        for period in self.closed:
+            for series, own in self.get_lines(period).items():
+                lines[series] += own
         return dict(lines)
+
+    def get_lines(self, period: str) -> dict[Series, list[BilledLine]]:
+        """Return those of `lines` that are on a period's documents, without reading others."""
+        if period not in self._lines:
+            bills = self.closed.get(period, ())
+            self._lines[period] = _index_lines(
+                [(period, bill.member, item) for bill in bills for item in bill.documents]
+            )
+        return self._lines[period]
+
+    def list_lines_since(self, series: Series, period: str) -> list[BilledLine]:
+        """Return a series' lines, without documents too old to bill or correct a period."""
+        if period not in self._later_periods:
+            first_day = parse_first_day(period) or date.min
+            self._later_periods[period] = [
+                name
+                for name in self.closed
+                # Periods can be closed out of order, and their documents replaced at any time.
+                if self.closed.has_bill_since(name, period)
+                or self.office.settings.days_of(name)[1] >= first_day
+            ]
+        names = self._later_periods[period]
+        return [item for name in names for item in self.get_lines(name).get(series, ())]
+
+    @cached_property
+    def one_off_lines(self) -> dict[Series, list[BilledLine]]:
+        """A part of `lines` that has all one-off fees."""
+        return _index_lines(_read_with_one_off_fees(self.office.folder))
 
     @cached_property
     def unreplaced(self) -> set[tuple[Series, str]]:
@@ -187,7 +229,7 @@ class BillingFacts:
         self, member: str, period: str, *, is_valid: bool = True
     ) -> Iterator[BilledLine]:
         """Yield the fees of a period on a member's valid or cancelled invoices."""
-        for item in self.lines.get(Series(member, "invoice"), ()):
+        for item in self.list_lines_since(Series(member, "invoice"), period):
             if item.line.is_fee and (item.billed_period, item.is_valid) == (period, is_valid):
                 yield item
 
@@ -195,7 +237,7 @@ class BillingFacts:
         """Return the keys of the one-off fees that a member is billed for other periods."""
         return list_one_off_fees(
             item
-            for item in self.lines.get(Series(member, "invoice"), ())
+            for item in self.one_off_lines.get(Series(member, "invoice"), ())
             if item.is_valid and item.billed_period != period
         )
 
@@ -241,7 +283,7 @@ class BillingFacts:
         first_day, last_day = self.office.settings.days_of(period)
         lines = [
             item
-            for item in reversed(self.lines.get(series, ()))
+            for item in reversed(self.list_lines_since(series, period))
             if first_day <= item.first_day <= last_day and item.is_taxed_as_sale
             # A fee or a manual row has one rate, even if the VAT changes within its days.
             if item.line.is_on_ledger or self._has_one_rate(series, item, facts)

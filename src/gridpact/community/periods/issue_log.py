@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.cache import cache_accounts, cache_query, read_member_numbers
+from gridpact.community.database.cache import cache_accounts, read_member_numbers
+from gridpact.community.database.closed_bills import ClosedBills
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import (
     ClosedBill,
     select_bills,
+    select_by_references,
     select_last_serial,
     select_skipped_serials,
 )
@@ -26,14 +27,13 @@ from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.supply.bills import seller_bill
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.office import Office
 
 DOCUMENTS, PLAN = "documents", "issued.json"
 _CONTINUE_BILLING = Message("Billing this period was interrupted. Continue it on the Billing page.")
-_read_all_bills = cache_query(partial(select_bills, with_proofs=False))
 
 
 def read_bills(office: Office, period: str) -> list[ClosedBill]:
@@ -42,12 +42,12 @@ def read_bills(office: Office, period: str) -> list[ClosedBill]:
         return select_bills(db, period).get(period, [])
 
 
-def read_closed_bills(office: Office) -> dict[str, list[ClosedBill]]:
+def read_closed_bills(office: Office) -> ClosedBills:
     """Return all closed bills by period, even those that are not on the ledger yet.
 
     They lack their proofs, which `read_bills` and `read_member_bills` have.
     """
-    return {period: list(bills) for period, bills in _read_all_bills(office.folder).items()}
+    return ClosedBills(office.folder)
 
 
 def read_member_bills(office: Office, member: str) -> list[tuple[str, ClosedBill]]:
@@ -72,7 +72,7 @@ def issued_documents(office: Office) -> list[MemberDocument]:
     Version 0.1 printed row numbers, which changed with the table; the closed bills have
     the printed ones.
     """
-    closed = _read_all_bills(office.folder)
+    closed = read_closed_bills(office)
     numbers = read_member_numbers(office.folder)
     return [
         MemberDocument(period, bill.member, with_member_number(document, numbers[bill.member]))
@@ -80,6 +80,14 @@ def issued_documents(office: Office) -> list[MemberDocument]:
         for bill in bills
         for document in bill.documents
     ]
+
+
+def read_documents(office: Office, references: Collection[str]) -> list[Document]:
+    """Return those of `issued_documents` that have one of some payment references."""
+    with read_database(office.folder) as db:
+        rows = select_by_references(db, references)
+    numbers = read_member_numbers(office.folder)
+    return [with_member_number(document, numbers[member]) for _, member, document in rows]
 
 
 def name_bill(period: str, seller: str) -> str:
@@ -91,6 +99,8 @@ def list_unreplaced(
     closed: Mapping[str, Sequence[ClosedBill]], period: str
 ) -> list[tuple[ClosedBill, Document]]:
     """Return the cancelled documents of a period that have no replacement yet."""
+    if isinstance(closed, ClosedBills) and not closed.may_have_unreplaced(period):
+        return []
     names = {bill.bill for bill in closed[period]}
     return [
         (bill, document)
@@ -120,6 +130,9 @@ def require_issued(office: Office, period: str = "") -> bool:
     Raises:
         InputError: those of another period are not.
     """
+    unclosed = LedgerBills(office.folder, office.entries).list_unclosed()
+    if all(closure_key(key.member) in office.entries for key in unclosed):
+        return True
     for name, bills in read_closed_bills(office).items():
         if not is_on_ledger(office, name, bills):
             if name == period:

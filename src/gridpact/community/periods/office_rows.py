@@ -67,8 +67,8 @@ class OfficeRows:
             # The corrections on a cancelled invoice return, even if their periods are final by now.
             returned = (
                 item.line.adjustment.period
-                for item in facts.lines.get(series, ())
-                if item.line.adjustment and item.line.is_fee and item.period == period
+                for item in facts.get_lines(period).get(series, ())
+                if item.line.adjustment and item.line.is_fee
             )
             for name in filter(is_due, sorted({*self._unfinished, *returned} - {period})):
                 rows += self.correct_fees(series, name)
@@ -128,7 +128,7 @@ class OfficeRows:
 
     def _list_cancelled(self, series: Series, period: str) -> list[BilledLine]:
         """Return the lines of a period's latest document, if that is cancelled."""
-        own = [item for item in self.facts.lines.get(series, ()) if item.period == period]
+        own = self.facts.get_lines(period).get(series, [])
         return [item for item in own if item.document is own[-1].document and not item.is_valid]
 
     def _repeat_recovered(self, series: Series, period: str) -> Iterator[Row]:

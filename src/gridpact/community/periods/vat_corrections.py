@@ -58,7 +58,7 @@ class VatCorrections:
         first_day, last_day = self._facts.office.settings.days_of(period)
         lines = [
             item
-            for item in self._facts.lines.get(series, ())
+            for item in self._facts.list_lines_since(series, period)
             if item.is_valid and item.is_taxed_as_sale and first_day <= item.first_day <= last_day
         ]
         if not lines:

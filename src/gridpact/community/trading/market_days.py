@@ -33,7 +33,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.tariffs import STOPPED
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from gridpact.community.office import Office
 
@@ -68,13 +68,30 @@ def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]
     """
     # The database also knows a period whose close was interrupted before it reached the ledger.
     with read_database(office.folder) as db:
-        closed, calendar = select_closed_periods(db), office.settings.calendar
+        closed = select_closed_periods(db)
     tasks = []
     # A settlement knows only the ledger's closed periods, so it waits for an interrupted close.
     if office.witness and not pending and office.issued_periods().issuperset(closed):
         tasks = _plan_shared_days(office)
     if not (days := sorted([*office.open_days(), *list_unbilled_days(office)])):
         return tasks
+    if pending:
+        return tasks + _plan_traded_days(office, days, closed, pending)
+    # A close asks for this plan several times, and with goods each answer bills all its days.
+    inputs = days, closed, office.settings
+    cached = office.entries.results.get("day_billing")
+    if cached is None or cached[0] != inputs:
+        cached = inputs, _plan_traded_days(office, days, closed, ())
+        office.entries.results["day_billing"] = cached
+    return [*tasks, *cached[1]]
+
+
+def _plan_traded_days(
+    office: Office, days: list[date], closed: Collection[str], pending: Sequence[Task]
+) -> list[Task]:
+    """Plan `BILL_DAY` for those days that are due, given the closed periods."""
+    tasks = []
+    calendar = office.settings.calendar
     state, rules = simulate(office, pending)[0], rules_of(office.genesis)
     # Billing one day can refund certificates or allowances on others, which are then due too.
     # So where such goods exist, the plan is tried out, and the days are checked again.

@@ -199,7 +199,8 @@ def _check_deliveries(
     """Check for cancelled readings and unbalanced allocations on days in ascending order."""
     cancelled = describe_cancelled(office, days[0], days[-1])
     yield from list_findings("cancelled_readings", Level.CONFIRM, cancelled)
-    stated = {day for day, sums in office.entries.days.items() if sums.stated}
+    settled = office.entries.days
+    stated = {day for day in days if day in settled and settled[day].stated}
     billed = stated.union(get_mode(office).list_unbilled_days()).intersection(days)
     unequal = describe_imbalance(office, people, billed)
     yield from list_findings("allocation_unbalanced", Level.CONFIRM, unequal)

@@ -86,7 +86,7 @@ def _list_other_days(facts: BillingFacts, key: str, fee: Fee) -> set[date]:
     for member, person in facts.people.items():
         if any(charge_one_off(person.member, {key: fee})):
             billed_milli = Counter[date]()
-            for item in facts.lines.get(Series(member, "invoice"), ()):
+            for item in facts.one_off_lines.get(Series(member, "invoice"), ()):
                 if item.is_valid and item.line.one_off_fee == key:
                     billed_milli[item.first_day] += item.line.quantity_milli
             days.update(+billed_milli)  # A correction may have taken the fee back.

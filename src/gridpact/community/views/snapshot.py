@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import date
 from functools import cached_property, lru_cache, partial
@@ -94,7 +94,7 @@ class Snapshot:
         return MoneyView(self.office)
 
     @cached_property
-    def closed_bills(self) -> dict[str, list[ClosedBill]]:
+    def closed_bills(self) -> Mapping[str, list[ClosedBill]]:
         """Bills recorded for issuing, by billing period."""
         return read_closed_bills(self.office)
 

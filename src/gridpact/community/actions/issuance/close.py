@@ -17,7 +17,8 @@ from gridpact.community.actions.issuance.readings_claims import claim_for_drafts
 from gridpact.community.actions.issuance.receivables import add_accounts
 from gridpact.community.actions.issuance.replacements import draft_replacements
 from gridpact.community.actions.issuance.totals import require_explained_totals
-from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.database.connection import read_database
+from gridpact.community.database.invoices import ClosedBill, select_issued_between
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.findings import build_stop
 from gridpact.community.governance.fee_checks import plan_fee_declaration, require_recorded_fees
@@ -38,7 +39,6 @@ from gridpact.community.periods.day_endings import (
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue_log import (
     Numbering,
-    issued_documents,
     read_bills,
     read_closed_bills,
     require_issued,
@@ -200,11 +200,8 @@ def complete_drafts(office: Office, bills: Sequence[ClosedBill]) -> None:
 
 def _require_chronological(office: Office, issue_date: date, today: date) -> None:
     # Version 0.1 accepted future dates. One such typo must not block all later documents.
-    later = [
-        (document.issued, document.number)
-        for _, _, document in issued_documents(office)
-        if issue_date < document.issued <= today
-    ]
+    with read_database(office.folder) as db:
+        later = select_issued_between(db, issue_date, today) if issue_date < today else []
     if later:
         latest, number = max(later)
         text = Message(
@@ -290,7 +287,7 @@ def _require_no_stranded_corrections(office: Office, period: str) -> None:
     Such a period looks empty, so nobody would come back to close it.
     """
     settings, first_day = office.settings, office.settings.days_of(period)[0]
-    billed = {key.period for key in office.entries.bills}
+    billed = {key.period for key in office.list_recent_bills()}
     issued = office.issued_periods()
     # Corrections only go to a period after one that is closed.
     first_closed = min((settings.days_of(name)[0] for name in issued), default=date.max)
@@ -370,7 +367,7 @@ def _has_only_unbilled_days(office: Office, period: str) -> bool:
     """Return whether a period has settled days, but no member has a bill for it."""
     days = days_between(*office.settings.days_of(period))
     return any(settled_day(office, day) is not None for day in days) and not any(
-        key.name == period for key in office.entries.bills
+        key.name == period for key in office.list_recent_bills()
     )
 
 

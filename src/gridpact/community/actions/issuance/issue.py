@@ -6,6 +6,8 @@ running it again, so no number is issued twice or left out.
 
 from __future__ import annotations
 
+import os
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -25,8 +27,8 @@ from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     PLAN,
     exclude_forgotten,
-    issued_documents,
     read_bills,
+    read_closed_bills,
 )
 from gridpact.community.periods.pdf_files import stage_pdfs
 from gridpact.core.codec import sha256
@@ -48,7 +50,6 @@ from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
-    from pathlib import Path
 
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing import Document
@@ -106,7 +107,7 @@ def record_bills(
     office.write(plan_issue(office, period, ()), key)
     billed = {bill.member for bill in new_bills for item in bill.documents if not item.cancels}
     withdraw_requests(office, key, Purpose.DOCUMENT, sorted(billed))
-    issued = (document for name, _, document in issued_documents(office) if name == period)
+    issued = (item for bill in read_closed_bills(office).get(period, ()) for item in bill.documents)
     # No payment is ever booked for a direct invoice, and none may follow a changed entry.
     if get_mode(office).issuer == "seller" or any(map(changes_earlier_entries, issued)):
         update_ledger_balances(office, key)
@@ -121,7 +122,7 @@ def plan_issue(office: Office, period: str, new_bills: Sequence[ClosedBill]) -> 
     )
     tasks, counts = [], dict[str, int]()
     for bill in bills:
-        if (key := ledger.locate(bill.member, bill.bill or period)) in office.entries.issued:
+        if office.entries.is_issued(key := ledger.locate(bill.member, bill.bill or period)):
             continue
         # Somebody else may have taken the bill's positions since its documents were numbered.
         seller = bill.seller if has_sellers else ""
@@ -140,16 +141,16 @@ def total_nano(document: Document) -> int:
 
 def require_unused_numbers(office: Office, bills: Sequence[ClosedBill]) -> None:
     """Reject a number that has a PDF already, as when a backup was copied over a newer folder."""
-    numbers = {document.number for bill in bills for document in bill.documents}
-    for path in sorted((office.folder / DOCUMENTS).glob("[!.]*/*.pdf")):
-        if path.stem in numbers:
+    names = {f"{document.number}.pdf" for bill in bills for document in bill.documents}
+    for folder in sorted(filter(Path.is_dir, (office.folder / DOCUMENTS).glob("[!.]*"))):
+        if used := names.intersection(os.listdir(folder)):  # noqa: PTH208 - much faster
             text = Message(
                 "The office's records lack this document, and its number would be issued again. "
                 "If members have received it, state the last number that was issued with "
                 "`{command}`. Otherwise move such files out of the folder.",
                 command=command_line("confirm-restore", office.folder, "--last-number", "NUMBER"),
             )
-            raise build_stop("number_in_use", [Problem(str(path), text)])
+            raise build_stop("number_in_use", [Problem(str(folder / min(used)), text)])
 
 
 def _make_task(office: Office, name: str, bill: ClosedBill, first_number: int) -> Task:

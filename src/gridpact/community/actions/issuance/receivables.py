@@ -18,9 +18,9 @@ from gridpact.community.invoicing.types import WriteOffReduction
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS, limit_cents
 from gridpact.community.payments.announcements import announce_accounts
 from gridpact.community.payments.balances import (
-    account_items,
     describe_late_payment,
     find_account,
+    list_items,
     list_write_off_labels,
     read_latest_documents,
     read_owners,
@@ -29,7 +29,7 @@ from gridpact.community.payments.balances import (
     unconfirmed_refunds,
 )
 from gridpact.community.payments.blocked_debits import DebitForecast
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.issue_log import read_documents
 from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
@@ -52,11 +52,14 @@ class WrittenOffAmounts:
 
     def __init__(self, office: Office) -> None:
         self._office = office
-        documents = {item.reference: item for _, _, item in issued_documents(office)}
         self.unpaid_cents: dict[str, int] = {}
         """The written-off cents by payment reference; positive if the buyer owed them."""
         written_off = sum_write_offs(office)
-        for item in account_items(office) if written_off else ():
+        owners = read_owners(office) if written_off else {}
+        members = {owners[reference] for reference in written_off}
+        references = [reference for reference, member in owners.items() if member in members]
+        documents = {item.reference: item for item in read_documents(office, references)}
+        for item in list_items(office, written_off) if written_off else ():
             lost_cents = written_off.get(item.reference, 0)
             # A payment after the write-off shows as an open amount in the other direction.
             cents = limit_cents(lost_cents + item.open_cents, lost_cents)

@@ -16,9 +16,15 @@ from tests.support.trading_community import day, day_file, run
 from tests.support.trading_invoices import catch_up, list_documents, trade
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.ledger_disk import MEMBER_SLOTS
+from gridpact.community.actions.issuance import close
+from gridpact.community.banking import BankRow, Payment
+from gridpact.community.database import invoices
+from gridpact.community.database.bank import Entry, State, save_entry
+from gridpact.community.database.connection import write_database
+from gridpact.community.ledger_disk import MEMBER_SLOTS, ArchiveIndex
 from gridpact.community.ledger_trial import TrialState
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
+from gridpact.community.payments.balances import dues
 from gridpact.community.views.energy.service import History
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model.certificate_schemes import SCHEMES
@@ -117,9 +123,37 @@ def test_the_office_finds_the_entries_that_it_leaves_on_disk(folders):
         for prefix in ("", "sl", "slot/", "bill/m1/", "orders/m1/"):
             assert office.view.keys(prefix) == view.keys(prefix) != []
     waiting = {key for key in stored if key.partition("/")[0] in MEMBER_SLOTS}
-    assert entries.loaded.keys().isdisjoint({BILL, SLOT, *waiting})
+    assert entries.loaded.keys().isdisjoint({BILL, SLOT, f"issued/m1/{PERIOD}", *waiting})
     assert dict(entries) == stored
     assert ("m1", PERIOD) in entries.bills
+
+
+def test_an_archived_document_with_another_total_is_noticed(folder):
+    with write_database(folder) as db:
+        db.execute("UPDATE invoices SET owed_cents = owed_cents + 1 WHERE member_id = 'm1'")
+    with pytest.raises(InputError, match=PERIOD):
+        Office.open(folder)
+
+
+def test_a_month_is_billed_without_the_paid_documents_of_an_archived_one(folder, monkeypatch):
+    amounts = dues(Office.open(folder))
+    assert amounts
+    with write_database(folder) as db:
+        for number, due in enumerate(amounts, 1):
+            row = BankRow(due.item.due, due.cents, due.item.reference)
+            payment = Payment(row, ((due.item.reference, due.cents),))
+            save_entry(db, None, Entry(number, State.BOOKED, payment))
+
+    def reject(_):
+        pytest.fail("an archived period was read")
+
+    monkeypatch.setattr(invoices, "_decode_document", reject)
+    monkeypatch.setattr(ArchiveIndex, "period_entries", property(reject))
+    monkeypatch.setattr(close, "_require_settled", lambda *_: None)  # December has only begun.
+    run("community", "status", folder)
+    run("community", "import", folder, day_file(folder.parent, day(31)))
+    catch_up(folder, 34, 2)
+    run("community", "close", folder, "2026-12", "--dry-run")
 
 
 def test_a_trial_can_delete_an_entry_on_disk(folders):
