@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
-from hashlib import sha256
 
 import msgspec
 
 from gridpact.core.codec import Wire
+from gridpact.ledger.kernel.hashing import sha256
 
 
 class Privacy(Enum):

@@ -8,7 +8,6 @@ Apart from accounts and secrets, the kernel does not interpret values.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from hashlib import sha256
 from typing import ClassVar
 
 import msgspec
@@ -27,6 +26,7 @@ from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
 from gridpact.ledger.kernel.archive import ArchivedEntry, archive_leaf
 from gridpact.ledger.kernel.entries import Entries
+from gridpact.ledger.kernel.hashing import sha256
 from gridpact.ledger.kernel.namespaces import Entry as Entry  # noqa: PLC0414
 from gridpact.ledger.kernel.namespaces import Namespace as Namespace  # noqa: PLC0414
 from gridpact.ledger.kernel.namespaces import Privacy as Privacy  # noqa: PLC0414
