@@ -43,6 +43,8 @@ _LEAF_SIZE: Final = 3 * _HASH_SIZE
 """Size of a leaf in memory: key hash || content || the leaf's own hash."""
 _BUCKET_LEAVES: Final = 3
 """Most leaves in a bucket. Larger buckets need less memory, but more hashing for each change."""
+_PART_BITS: Final = 4
+"""Leading bits of the key hashes that are sorted together when a whole map is built."""
 _KEY: Final = b"\x02"
 _LEAF: Final = b"\x03"
 _INNER: Final = b"\x04"
@@ -201,12 +203,36 @@ def compute_map_root(contents: Iterable[tuple[bytes, bytes]]) -> bytes:
     return compute_sorted_root((leaf[:_HASH_SIZE], leaf[_HASH_SIZE:]) for leaf in leaves)
 
 
+def prove_contents(
+    contents: Iterable[tuple[bytes, bytes]], keys: Iterable[bytes]
+) -> tuple[bytes, dict[bytes, MapProof]]:
+    """Return the root and some proofs of `StateMap.from_contents` in a fraction of its memory."""
+    paths = {key: int.from_bytes(key_hash(key)) for key in keys}
+    top: _Node = _EMPTY
+    for leaves in _sort_in_parts(contents):
+        top = _Batch([*map(_make_leaf, leaves)]).apply_to(top)
+        top = _prune(top, [*paths.values()], 0)
+    return top.hash, {key: StateMap(top, 0).prove(key) for key in paths}
+
+
+def _prune(node: _Node, paths: list[int], depth: int) -> _Node:
+    """Keep only the hash of each subtree that neither the paths nor a later part can enter."""
+    if isinstance(node, _Bucket):
+        return node
+    if depth >= _PART_BITS and not paths:
+        return _Inner(node.hash, _EMPTY, _EMPTY)
+    bit = 1 << DEPTH_MAX - 1 - depth
+    left = _prune(node.left, [path for path in paths if not path & bit], depth + 1)
+    right = _prune(node.right, [path for path in paths if path & bit], depth + 1)
+    return _Inner(node.hash, left, right)
+
+
 def _sort_in_parts(contents: Iterable[tuple[bytes, bytes]]) -> Iterator[list[bytes]]:
     """Yield key hash || content in ascending parts; all at once would outweigh the map itself."""
-    parts = [bytearray() for _ in range(16)]
+    parts = [bytearray() for _ in range(2**_PART_BITS)]
     for key, content in contents:
         leaf = sha256(_KEY + key).digest() + content
-        parts[leaf[0] >> 4] += leaf
+        parts[leaf[0] >> 8 - _PART_BITS] += leaf
     while parts:
         data = bytes(parts.pop(0))
         yield sorted([data[at : at + _DATA_SIZE] for at in range(0, len(data), _DATA_SIZE)])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError, Problem, StoreError
@@ -17,7 +17,7 @@ from gridpact.ledger.kernel.proofs import (
     state_proof,
     transaction_proof,
 )
-from gridpact.ledger.kernel.statemap import StateMap
+from gridpact.ledger.kernel.statemap import MapProof, prove_contents
 from gridpact.ledger.kernel.trees import inclusion_proof, leaf_hash, merkle_root
 from gridpact.node.engine.local import PACKED_NAMESPACES, ResidentState
 from gridpact.node.storage.store import LedgerStore
@@ -48,39 +48,46 @@ def prove_states(
     record = store.record(last[0])
     resident = resident or ResidentState()
     entries: Mapping[str, Entry]
+    prove: Callable[[bytes], MapProof]
     if (application := resident.application) and application.state_map.root == record.market_root:
-        entries, state_map = application.state.entries, application.state_map
+        entries = application.state.entries
+        root = application.state_map.root
+        prove = application.state_map.prove
     else:
-        entries, state_map = _read_state(store, set(keys))
-    if state_map.root != record.market_root:
+        wanted = {*keys, *store.keys_with_prefix(archive_key(""))}
+        entries, root, paths = _read_state(store, wanted)
+        prove = paths.__getitem__
+    if root != record.market_root:
         raise StoreError(
             f"{store.folder}: the stored state is damaged; run `gridpact ledger audit`"
         )
-    return [state_proof(record, _build_claim(store, entries, state_map, key)) for key in keys]
+    return [state_proof(record, _build_claim(store, entries, prove, key)) for key in keys]
 
 
-def _read_state(store: LedgerStore, keys: set[str]) -> tuple[dict[str, Entry], StateMap]:
-    """Return the entries of some keys and of the archives' roots, and the whole state's map."""
+def _read_state(
+    store: LedgerStore, keys: set[str]
+) -> tuple[dict[str, Entry], bytes, dict[bytes, MapProof]]:
+    """Return the entries of some keys, the state's root, and the proofs of these keys."""
     entries = {}
 
     def read_contents() -> Iterator[tuple[bytes, bytes]]:
         for key, entry in store.entries(encoded=PACKED_NAMESPACES):
-            if key in keys or key.startswith(archive_key("")):
+            if key in keys:
                 entries[key] = entry
             yield key.encode(), entry.content()
 
-    return entries, StateMap.from_contents(read_contents())
+    return entries, *prove_contents(read_contents(), map(str.encode, keys))
 
 
 def _build_claim(
-    store: LedgerStore, entries: Mapping[str, Entry], state_map: StateMap, key: str
+    store: LedgerStore, entries: Mapping[str, Entry], prove: Callable[[bytes], MapProof], key: str
 ) -> StateClaim:
     documents = [ProvedDocument(d.salt, d.data) for d in store.documents(key)]
     if (entry := entries.get(key)) is not None:
-        path = encode(state_map.prove(key.encode()))
+        path = encode(prove(key.encode()))
         return StateClaim(key, entry.salt, entry.encoded, path, documents)
     if (row := store.find_archived(key)) is None:
-        return StateClaim(key, b"", None, encode(state_map.prove(key.encode())), documents)
+        return StateClaim(key, b"", None, encode(prove(key.encode())), documents)
     leaves = [archived.compute_leaf() for archived in store.read_archive(row.period)]
     root = entries.get(archive_key(row.period))
     if not (
@@ -91,7 +98,7 @@ def _build_claim(
     ):
         text = f"the archive of {row.period} is damaged; run `gridpact ledger audit`"
         raise StoreError(f"{store.folder}: {text}")
-    path = encode(state_map.prove(archive_key(row.period).encode()))
+    path = encode(prove(archive_key(row.period).encode()))
     link = ArchivePath(row.period, root.encoded, row.index, inclusion_proof(leaves, row.index))
     return StateClaim(key, row.salt, row.value, path, documents, link)
 
