@@ -68,6 +68,7 @@ class _Round:
     """The results of a round, apart from the transactions that it sent."""
 
     now_s: int
+    started: float = field(default_factory=time.monotonic)
     wakes: list[int] = field(default_factory=list)
     """Market times at which duties have work."""
     failures: dict[str, str] = field(default_factory=dict)
@@ -115,6 +116,7 @@ class Loop:
         self._holds: dict[Hashable, _Hold] = {}
         self._jobs: dict[tuple[str, str], RunningJob] = {}
         self._standby = standby
+        self._validator = engine if standby and isinstance(engine, RemoteEngine) else None
         self._confirmed: set[str] = set()
         """Parties whose last batch used up its nonces, so that no older batch can still commit."""
 
@@ -159,9 +161,21 @@ class Loop:
             flight.task.cancel()
 
     async def _run_until_settled(self) -> _Round:
-        while not (result := self._run_round()).is_settled:
+        while True:
+            await self._wait_for_validator()
+            if (result := self._run_round()).is_settled:
+                return result
             await self._sleep(result)
-        return result
+
+    async def _wait_for_validator(self) -> None:
+        """Let the validator finish the block that it executes, which would outdate a plan.
+
+        A day's settlement takes seconds, in which every standby would take it for undone.
+        """
+        if self._validator is not None:
+            with contextlib.suppress(TimeoutError):  # A round must report a validator that hangs.
+                async with asyncio.timeout(self._timeouts.receipt_s):
+                    await self._validator.status()
 
     async def _sleep(self, result: _Round, *also_s: int) -> None:
         clock, moments = self._clock, [*result.wakes, *also_s]
@@ -275,7 +289,10 @@ class Loop:
     def _apply_standby(self, requests: _Batch, result: _Round) -> _Batch:
         """Drop the requests of role duties while this node is on standby for another node."""
         work = [request for task, request in requests if task.role is not None]
-        wait_s = self._standby.compute_wait_s(work, time.monotonic()) if self._standby else 0
+        now = time.monotonic()
+        wait_s = (
+            self._standby.compute_wait_s(work, now, now - result.started) if self._standby else 0
+        )
         if not wait_s:
             return requests
         result.wait(wait_s)

@@ -41,13 +41,17 @@ class Standby:
         """Note that another node was faster."""
         self._is_active, self._seen = False, {}
 
-    def compute_wait_s(self, work: Collection[Request], now: float) -> float:
-        """Return how long to leave the outstanding work to another node; 0 to do it now."""
+    def compute_wait_s(self, work: Collection[Request], now: float, age_s: float = 0) -> float:
+        """Return how long to leave the outstanding work to another node; 0 to do it now.
+
+        Args:
+            age_s: the time since the state was read. Another node may have done the work since.
+        """
         self._seen = {key: self._seen.get(key, now) for key in map(_identify, work)}
         if self._is_active or not work:
             return 0
         delay_s = STANDBY_S * ((1 if self._is_operator else 3) + self._spread)
-        wait_s = max(0, min(self._seen.values()) + delay_s - now)
+        wait_s = max(0, min(self._seen.values()) + delay_s - (now - age_s))
         self._is_active = self._is_operator and wait_s == 0
         return wait_s
 

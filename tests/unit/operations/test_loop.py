@@ -16,6 +16,7 @@ from gridpact.core.model import Phase, Role, Verdict
 from gridpact.ledger.rules.transactions import Barrier, GrantRole, Kind, MovePhase
 from gridpact.node.client.submission import open_embedded
 from gridpact.node.client.submitter import Author, Position, Submitter, TransactionRequest
+from gridpact.node.rpc import RemoteEngine
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations.clocks import RunningClock, SteppedClock
 from gridpact.operations.duty import Assignment, Job, Request, Wake
@@ -239,6 +240,38 @@ def test_a_standby_takes_over_only_work_that_stays_undone():
     assert standby.compute_wait_s([build_phase("close")], late) >= STANDBY_S
     assert standby.compute_wait_s([build_phase("close"), build_phase("clear")], 2 * late) == 0
     assert standby.compute_wait_s([build_phase("settle")], 2 * late) == 0
+
+
+def test_a_standby_does_not_take_over_because_its_own_round_was_slow():
+    standby, work = Standby("a", is_operator=False), [build_phase("settle")]
+    assert standby.compute_wait_s(work, 0) > 0
+    assert standby.compute_wait_s(work, 100, age_s=99) > 0
+    assert standby.compute_wait_s(work, 200, age_s=99) == 0
+
+
+@pytest.mark.parametrize(("block_s", "expected"), [(0.01, ["block", "round"]), (60, ["round"])])
+def test_a_round_waits_for_the_validators_block_unless_it_hangs(folder, block_s, expected):
+    events = []
+
+    class BusyValidator(RemoteEngine):
+        async def status(self):
+            await asyncio.sleep(block_s)
+            events.append("block")
+
+    def duty(_):
+        events.append("round")
+        return ()
+
+    loop = Loop(
+        BusyValidator([]),
+        lambda: read_ledger(folder / LEDGER),
+        SteppedClock(0),
+        roster(folder, duty),
+        standby=Standby("a", is_operator=True),
+        timeouts=PATIENT._replace(receipt_s=0.1),
+    )
+    run_on_idle_clock(loop.run(0))
+    assert events == expected
 
 
 def test_a_validator_without_the_operator_role_always_waits():
