@@ -2,12 +2,14 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
 import threading
 import time
 from contextlib import contextmanager, suppress
+from pathlib import Path
 
 from tests.support.node_runs import wait_until
 from tests.support.trading_community import run
@@ -55,14 +57,40 @@ class Processes:
 
     def wait(self, name):
         """Wait until a command ends by itself, and return its exit code."""
-        return self._running.pop(name).wait(HANG_S)
+        code = self._running[name].wait(HANG_S)
+        del self._running[name]
+        return code
+
+    def read_log(self, name):
+        return (self._logs / f"{name}.log").read_text()
+
+    @contextmanager
+    def measure_usage(self):
+        """Yield the peak memory and processor time of each command and child, kept up to date.
+
+        It samples /proc, because the peak that `wait4` reports is at least that of this process.
+        """
+        usage, stop = {}, threading.Event()
+
+        def sample():
+            while not stop.wait(0.25):
+                for name, process in list(self._running.items()):
+                    _sample_usage(usage, name, process.pid)
+
+        thread = threading.Thread(target=sample)
+        thread.start()
+        try:
+            yield usage
+        finally:
+            stop.set()
+            thread.join()
 
     def wait_until(self, condition):
         """Wait for a condition, and fail as soon as a command ends by itself."""
 
         def check():
             for name, process in self._running.items():
-                assert process.poll() is None, (self._logs / f"{name}.log").read_text()[-3000:]
+                assert process.poll() is None, self.read_log(name)[-3000:]
             return condition()
 
         wait_until(check, pause_s=0.25)
@@ -75,6 +103,18 @@ class Processes:
         for process in self._running.values():
             process.wait()
         self._running, self._groups = {}, []
+
+
+def _sample_usage(usage, name, pid):
+    folder = Path(f"/proc/{pid}")
+    with suppress(OSError):  # The process may have ended.
+        if peak := re.search(r"VmHWM:\s*(\d+) kB", (folder / "status").read_text()):
+            ticks = (folder / "stat").read_text().rpartition(")")[2].split()[11:13]
+            processor_s = sum(map(int, ticks)) // os.sysconf("SC_CLK_TCK")
+            usage[name] = {"peak_mb": int(peak[1]) // 1024, "processor_s": processor_s}
+        for path in folder.glob("task/*/children"):
+            for child in path.read_text().split():
+                _sample_usage(usage, f"{name}, child {child}", child)
 
 
 def set_up_meter(folder, member, port, *, has_own_key):

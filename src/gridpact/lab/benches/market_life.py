@@ -54,12 +54,8 @@ def _found(folder: Path, members: int) -> None:
     clock = ("--start", START, "--time-zone", "UTC", "--rehearsal", "stepped")
     _measure("init", "community", "init", folder, *options, *clock)
     fill_in_sender(folder / "community.toml")
-    rows = ["Name,metering point,direction,plant kW,street,postcode,town\n"]
-    for number in range(1, members + 1):
-        role = "consumption," if number % MEMBERS_PER_PLANT else "generation,5"
-        rows.append(f"Home {number},{_name_point(number)},{role},Weg {number},4020,Linz\n")
     table = folder.with_name("members.csv")
-    table.write_text("".join(rows), "utf-8")
+    table.write_text("".join(generate_members(members)), "utf-8")
     _measure("members", "community", "members", folder, table)
     # The agents forecast from this week until the first month's file arrives.
     _import_readings(folder, members, START - timedelta(days=9), START - timedelta(days=2))
@@ -91,11 +87,19 @@ def _measure_upkeep(folder: Path) -> dict[str, float]:
 def _import_readings(folder: Path, members: int, first: date, end: date) -> dict[str, float]:
     path = folder.with_name("readings.csv")
     with path.open("w", encoding="utf-8") as file:
-        file.writelines(_generate_readings(members, first, end))
+        file.writelines(generate_readings(members, first, end))
     return _measure("import", "community", "import", folder, path)
 
 
-def _generate_readings(members: int, first: date, end: date) -> Iterator[str]:
+def generate_members(members: int) -> Iterator[str]:
+    """Yield the lines of a member table."""
+    yield "Name,metering point,direction,plant kW,street,postcode,town\n"
+    for number in range(1, members + 1):
+        role = "consumption," if number % MEMBERS_PER_PLANT else "generation,5"
+        yield f"Home {number},{_name_point(number)},{role},Weg {number},4020,Linz\n"
+
+
+def generate_readings(members: int, first: date, end: date) -> Iterator[str]:
     """Yield the lines of a meter file. It has no seasons, so that all months trade alike."""
     rng = Random(first.toordinal())
     yield "meter,start,import_wh,export_wh\n"
