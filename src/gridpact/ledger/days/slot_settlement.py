@@ -101,7 +101,7 @@ class RealSettlement:
     list_pairs: Callable[[Draft, Market, int], Mapping[str, PairedSlot]] = lambda *_: {}
     """Returns what `confirm` reads from a slot's trades. Without it, corrections are pro rata."""
     has_fixed_trades: bool = False
-    """Whether `confirm` reads only entries that are fixed at delivery, under all rules alike."""
+    """Whether `confirm` reads only entries that are fixed at settlement, under all rules alike."""
 
     def extend(self, mechanism: Mechanism) -> Mechanism:
         """Return the mechanism with this settlement for all slots that have terms."""

@@ -89,7 +89,8 @@ class DispatchProblem:
         use = self.use(green)
         turbine = (self.linear + self.quadratic * use.turbine) * use.turbine
         short = self._loss(self.demand - use.green_demanded)
-        return turbine + short + self.retail * use.buy - self.feed_in * use.export
+        total: IntArray = turbine + short + self.retail * use.buy - self.feed_in * use.export
+        return total
 
     def _loss(self, short: IntArray) -> IntArray:
         """Return the shortage cost in pico of unmet demand, shedding the lowest steps first."""
