@@ -15,7 +15,7 @@ from litestar.response import Redirect, Stream
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import get_form
-from gridpact.apps.web.network.records import get_audit_time, list_check_codes
+from gridpact.apps.web.network.records import list_check_codes, read_last_audit
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.site import Site
@@ -58,7 +58,7 @@ def render_audit(request: WebRequest) -> Response[Any]:
         last_hash=last_hash.hex(),
         base=base,
         is_running=is_running,
-        audited_at=get_audit_time(context),
+        **read_last_audit(context),
         codes=None if folder.community is None else list_check_codes(folder.community.read()),
     )
     if is_running:

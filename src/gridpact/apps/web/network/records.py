@@ -1,9 +1,9 @@
-"""Check codes, the time of the last audit and overdue work, which several pages show."""
+"""Check codes, the last audit and overdue work, which several pages show."""
 
 from __future__ import annotations
 
 from datetime import date, datetime
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.snapshot import Snapshot
@@ -20,10 +20,11 @@ class CheckCode(NamedTuple):
     code: str
 
 
-def get_audit_time(context: RequestContext) -> datetime | None:
-    """Return when the last audit ended, by the wall clock; None if there was none."""
-    last = context.folder.audits.last
-    return None if last is None else datetime.fromtimestamp(last.ended_s, context.now.tzinfo)
+def read_last_audit(context: RequestContext) -> dict[str, Any]:
+    """Return the template variables for the last audit and its end; both are None without one."""
+    last = context.folder.audits.last  # It is read once, because an audit can end at any moment.
+    ended = None if last is None else datetime.fromtimestamp(last.ended_s, context.now.tzinfo)
+    return {"last_audit": last, "audited_at": ended}
 
 
 def list_overdue_work(context: RequestContext) -> list[tuple[OverdueWork, datetime]] | None:

@@ -9,7 +9,7 @@ from litestar.concurrency import sync_to_thread
 from gridpact.apps.web.health import read_health
 from gridpact.apps.web.network.audit import AUDITORS
 from gridpact.apps.web.network.proposals import find_voter
-from gridpact.apps.web.network.records import get_audit_time, list_overdue_work
+from gridpact.apps.web.network.records import list_overdue_work, read_last_audit
 from gridpact.apps.web.network.validators import ValidatorSet, read_validators
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.governance.summaries import summarize_proposals
@@ -57,7 +57,7 @@ def read_status(request: WebRequest, view: StoreView, node: NodeReport) -> dict[
         "ledger_state": _find_state(validators, node) if needs_node else "well",
         "ignores_scores": is_fixed and ENGINES[validators.engine].named_after_scores,
         "is_auditor": is_auditor,
-        "audited_at": get_audit_time(context),
+        **read_last_audit(context),
         "proposals": summarize_proposals(view),
         "voter": find_voter(request, view),
         "conditions": node.conditions if is_auditor else [],

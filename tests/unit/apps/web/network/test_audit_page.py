@@ -14,7 +14,7 @@ from tests.unit.apps.web.conftest import join, sign_in
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.data.audits import AuditRunner
+from gridpact.apps.web.data.audits import AuditResult, AuditRunner
 from gridpact.community.actions.erasure import forget
 from gridpact.node.verification.audit import audit_ledger
 
@@ -65,6 +65,17 @@ def test_the_result_of_an_audit_is_shown_and_survives_a_restart(auditor, site, f
     last = AuditRunner(folder).last
     assert last is not None
     assert last.record in page.text
+
+
+@pytest.mark.parametrize("path", ["/network", "/network/details", "/record/details"])
+def test_the_first_audit_can_end_while_a_page_is_rendered(auditor, site, monkeypatch, path):
+    site.folder.audits.cancel()
+    results = iter([None])
+    failed = AuditResult(5, 4, 103, "ab" * 32, ["Block 2 differs."])
+    last = property(lambda _: next(results, failed))
+    monkeypatch.setattr(AuditRunner, "start_if_due", lambda *_: None)
+    monkeypatch.setattr(AuditRunner, "last", last, raising=False)
+    assert auditor.get(path).status_code == 200
 
 
 def test_a_changed_ledger_fails_the_audit(tmp_path):
