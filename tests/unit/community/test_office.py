@@ -43,7 +43,7 @@ from gridpact.community.actions.registration.update import update_of
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
-from gridpact.community.payments.balances import open_lines
+from gridpact.community.payments.balance_report import open_lines
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.write_offs import write_off
 from gridpact.community.periods.issue_log import read_bills

@@ -27,11 +27,8 @@ from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import command_line
 from gridpact.community.payments.approvals import has_limit
-from gridpact.community.payments.balances import (
-    describe_late_payment,
-    entries_of,
-    read_owners,
-)
+from gridpact.community.payments.bad_debts import describe_late_payment
+from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.payments.batches import (
     files_for_bank,
     prepare,

@@ -8,12 +8,8 @@ from typing import TYPE_CHECKING, get_args
 from gridpact.community.actions.opening_balances import OpeningBalance, SetOpeningBalances
 from gridpact.community.database.shares import ShareKind, make_share_reference, post_share
 from gridpact.community.findings import Finding, Level, build_stop
-from gridpact.community.payments.balances import (
-    dues,
-    paid_and_sent,
-    require_at_rest,
-    require_bookable,
-)
+from gridpact.community.payments.bad_debts import require_bookable
+from gridpact.community.payments.balances import dues, paid_and_sent, require_at_rest
 from gridpact.community.payments.other_items import read_shares
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money

@@ -23,10 +23,8 @@ from gridpact.community.database.cache import cache_accounts, cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import has_seller_documents, select_awaited, select_owners
 from gridpact.community.database.orders import select_attempts
-from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
-from gridpact.community.member_types import find_shared_names, label_member
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.payments.other_items import list_balances, list_sales_accounts
@@ -375,60 +373,6 @@ def _list_dues(office: Office) -> Iterator[Due]:
             yield due
 
 
-def open_lines(office: Office, today: date) -> Iterator[str]:
-    """Yield each member's open amounts as lines of text, in total and by document."""
-
-    def describe(cents: int) -> str:
-        verb = "gets" if cents < 0 else "owes"
-        return f"{verb} {abs(cents) / 100:,.2f} {office.settings.currency}"
-
-    members: dict[str, list[Due]] = {}
-    for due in dues(office):
-        members.setdefault(due.item.member.id, []).append(due)
-    # An erased member keeps the name on its documents.
-    parties = {number: own[-1].item.member for number, own in members.items()} | {
-        person.member.party.id: person.member.party
-        for person in read_people(office.folder)
-        if not person.is_forgotten
-    }
-    shared_names = find_shared_names(parties.values())
-    for number, own in members.items():
-        name = label_member(parties[number].name, number, shared_names)
-        if len(own) > 1:
-            yield f"{name} {describe(sum(due.cents for due in own))} together:"
-        for item, cents, sent, _, period, needs_confirmation, carried_from, _, awaits in own:
-            when = f"due {'since' if item.due < today else 'on'} {item.due}"
-            if item.is_sales_account and cents > 0:
-                when = "deducted from the next payouts"
-            elif period:
-                when = f"waits for a new document: close {period} again"
-            elif needs_confirmation and sum_write_offs(office).get(item.reference, 0) > 0:
-                when = "paid after a write-off: reverse that with `community bank undo`"
-            elif needs_confirmation and describe_late_payment(office, item.reference):
-                when = "overpaid, perhaps for a written-off debt: see `community bank list`"
-            elif needs_confirmation:
-                when = "overpaid: confirm the refund with `community bank refund`"
-            elif awaits:
-                when = "only once the direct debit is booked"
-            elif carried_from:
-                when = "carried forward to the next document"
-            elif sent:
-                when = f"{'direct debit' if cents > 0 else 'payout'} on {sent}"
-                if sent < today:
-                    when += ", not booked so far"
-            document = "sales" if item.is_sales_account else _name_document(item.documents)
-            yield f"{' ' if len(own) > 1 else name} {describe(cents)}, {document}, {when}"
-
-
-def _name_document(numbers: Sequence[str]) -> str:
-    """Name the last document of a reference, where cancellations and replacements alternate."""
-    if len(numbers) == 1:
-        return numbers[0]
-    if len(numbers) % 2:
-        return f"{numbers[-1]}, replaces {numbers[-3]}"
-    return f"{numbers[-1]}, cancels {numbers[-2]}"
-
-
 def require_at_rest(due: Due, name: str) -> None:
     """Raise InputError if an amount is in a SEPA file, or its document awaits a replacement."""
     if due.sent:
@@ -441,71 +385,6 @@ def require_at_rest(due: Due, name: str) -> None:
             period=due.waits_for,
         )
         raise InputError([Problem(name, message)])
-
-
-def require_bookable(office: Office, reference: str, name: str) -> None:
-    """Raise InputError if an amount is written off, so that lowering it would leave a credit."""
-    if labels := list_write_off_labels(office, reference):
-        text = Message(
-            "The amount was written off. Undo the write-off {entry} first.", entry=", ".join(labels)
-        )
-        raise build_stop("written_off", [Problem(name, text)])
-
-
-def describe_bad_debts(office: Office) -> dict[str, Message]:
-    """Return a sentence for each reference whose debt is lost, unless that is a small remainder."""
-    written_off = sum_write_offs(office)
-    return {
-        item.reference: Message(
-            "The member's debt on {number} was written off.", number=item.documents[-1]
-        )
-        for item in account_items(office)
-        if written_off.get(item.reference, 0) > REMAINDER_MAX_CENTS
-    }
-
-
-def describe_late_payment(office: Office, reference: str) -> Message | None:
-    """Return the remedy for an overpaid reference if a debt of its member was written off."""
-    if sum_write_offs(office).get(reference, 0) <= 0:
-        return _describe_other_write_offs(office, reference)
-    labels = list_write_off_labels(office, reference)
-    return Message(
-        "The debt was paid after it had been written off. Undo the write-off: `{command}`.",
-        command=f"community bank undo {' '.join(labels)}",
-    ).in_browser(
-        Message(
-            "The debt was paid after it had been written off. Undo the write-off {entry} under "
-            "All entries, instead of refunding the money.",
-            entry=", ".join(labels),
-        )
-    )
-
-
-def _describe_other_write_offs(office: Office, reference: str) -> Message | None:
-    owners = read_owners(office)
-    labels = {
-        label: None
-        for name, cents in sum_write_offs(office).items()
-        if cents > REMAINDER_MAX_CENTS and owners[name] == owners[reference]
-        for label in list_write_off_labels(office, name)
-    }
-    if not labels or reference not in unconfirmed_refunds(office):
-        return None
-    return Message(
-        "The overpayment may be for a debt that was written off. If so, undo the write-off "
-        "{entry} before the money is refunded or set off.",
-        entry=", ".join(labels),
-    )
-
-
-def list_write_off_labels(office: Office, reference: str) -> list[str]:
-    """Return the ids of the write-offs that include the amount of a payment reference."""
-    references = trace_carried(office, reference)
-    return [
-        entry.label
-        for entry in entries_of(office).values()
-        if entry.state is State.WRITE_OFF and references & dict(entry.payment.parts).keys()
-    ]
 
 
 def trace_carried(office: Office, reference: str) -> set[str]:

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.bank import CASH, Entry, State
-from gridpact.community.payments.balances import dues, require_at_rest, require_bookable
+from gridpact.community.payments.bad_debts import require_bookable
+from gridpact.community.payments.balances import dues, require_at_rest
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money

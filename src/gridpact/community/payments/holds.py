@@ -12,9 +12,9 @@ from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
 from gridpact.community.office import command_line
+from gridpact.community.payments.bad_debts import describe_bad_debts
 from gridpact.community.payments.balances import (
     account_items,
-    describe_bad_debts,
     dues,
     entries_of,
     find_account,

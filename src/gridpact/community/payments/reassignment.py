@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.banking.matching import booking_order
 from gridpact.community.database.bank import PENDING, State
 from gridpact.community.database.opening_balances import parse_account_reference
-from gridpact.community.payments.balances import require_bookable
+from gridpact.community.payments.bad_debts import require_bookable
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT

@@ -33,12 +33,11 @@ from gridpact.community.actions.issuance.close import close
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.office import KEY
+from gridpact.community.payments.bad_debts import describe_late_payment, list_write_off_labels
+from gridpact.community.payments.balance_report import open_lines
 from gridpact.community.payments.balances import (
     booked_until,
-    describe_late_payment,
     dues,
-    list_write_off_labels,
-    open_lines,
     paid_and_sent,
     sum_write_offs,
     unconfirmed_refunds,

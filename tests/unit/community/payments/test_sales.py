@@ -28,7 +28,8 @@ from gridpact.community.database.bank import State
 from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY
-from gridpact.community.payments.balances import account_items, dues, open_lines, paid_and_sent
+from gridpact.community.payments.balance_report import open_lines
+from gridpact.community.payments.balances import account_items, dues, paid_and_sent
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
 from gridpact.community.payments.reconciliation import Reconciliation

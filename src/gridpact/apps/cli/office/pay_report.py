@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.bookings import BookingOutcome
 from gridpact.community.database.bank import State
 from gridpact.community.office import Office, command_line
-from gridpact.community.payments.balances import describe_late_payment, unconfirmed_refunds
+from gridpact.community.payments.bad_debts import describe_late_payment
+from gridpact.community.payments.balances import unconfirmed_refunds
 from gridpact.community.views.books.labels import name_booking
 from gridpact.core.text.amounts import counted
 from gridpact.core.text.translation import Translator

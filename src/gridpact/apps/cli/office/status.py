@@ -50,7 +50,7 @@ def _print_state(snapshot: Snapshot) -> None:
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.office import command_line
-    from gridpact.community.payments.balances import open_lines
+    from gridpact.community.payments.balance_report import open_lines
     from gridpact.community.periods.issue_log import read_closed_bills
     from gridpact.community.readings.cancellations import describe_cancelled
     from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days

@@ -17,11 +17,10 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.types import WriteOffReduction
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS, limit_cents
 from gridpact.community.payments.announcements import announce_accounts
+from gridpact.community.payments.bad_debts import describe_late_payment, list_write_off_labels
 from gridpact.community.payments.balances import (
-    describe_late_payment,
     find_account,
     list_items,
-    list_write_off_labels,
     read_latest_documents,
     read_owners,
     sum_write_offs,

@@ -32,7 +32,8 @@ from gridpact.community.actions.registration.update import update_of
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.payments.balances import account_items, open_lines
+from gridpact.community.payments.balance_report import open_lines
+from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import prepare, take_back
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.errors import InputError

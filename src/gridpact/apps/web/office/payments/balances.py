@@ -25,7 +25,7 @@ from gridpact.community.actions.payments import (
     WriteOff,
     compute_item_digest,
 )
-from gridpact.community.payments.balances import describe_late_payment
+from gridpact.community.payments.bad_debts import describe_late_payment
 from gridpact.community.payments.write_offs import describe_unpaid_share
 from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
 from gridpact.core.errors import InputError, Problem
