@@ -14,11 +14,13 @@ from gridpact.core.model import Contract, Phase, Side, SlotContracts, SlotState
 from gridpact.core.model.preferences import SellerChoice
 from gridpact.core.units import fits_int64
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.orderbook.rules import book_name
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.preferences import standings
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
 from gridpact.markets.order_book.ledger.clearing import ContractBatch
+from gridpact.markets.order_book.ledger.ties import break_ties
 from gridpact.markets.requests.rules import request_rules
 from gridpact.markets.requests.terms import (
     KEY_PREFIXES,
@@ -49,7 +51,7 @@ def clear_gate(draft: Draft, market: Market, start_s: int, slot: SlotState) -> S
     draft.delete(key)
     sides = {side: _read_orders(draft, market, start_s, side) for side in KEY_PREFIXES}
     members = standings(draft, (owner for side in sides.values() for owner, _ in side))
-    batch = _match_gate(market, slot, sides, members)
+    batch = _match_gate(draft, market, start_s, slot, sides, members)
     for owner, new in batch.contracts.items():
         key = position_key("contracts", owner, market.market, start_s)
         stored = draft.get(key, SlotContracts)
@@ -72,7 +74,9 @@ def clear_gate(draft: Draft, market: Market, start_s: int, slot: SlotState) -> S
 
 
 def _match_gate(
+    draft: Draft,
     market: Market,
+    start_s: int,
     slot: SlotState,
     sides: dict[Side, list[MemberOrder]],
     members: Mapping[str, SellerChoice],
@@ -86,7 +90,9 @@ def _match_gate(
     nothing, batch = ContractBatch(slot, rules.fee_payer), ContractBatch(slot, rules.fee_payer)
     if max(map(_energy_wh, sides.values())) > ENERGY_TOTAL_MAX:
         return nothing
-    matching = accept_offers(_book(requests, members), _book(offers, members), rules.tie)
+    name = book_name(market.market, start_s)
+    demand, supply = (_book(side, name, members) for side in (requests, offers))
+    matching = accept_offers(*break_ties(draft, market.market, demand, supply), rules.tie)
     batch.add(matching.trades, requests, offers)
     return batch if fits_int64(batch.turnover_nano) else nothing
 
@@ -104,7 +110,7 @@ def _read_orders(draft: Draft, market: Market, start_s: int, side: Side) -> list
     return [(owner, order) for owner, order in stored if order.energy_wh]
 
 
-def _book(orders: list[MemberOrder], members: Mapping[str, SellerChoice]) -> Orders:
+def _book(orders: list[MemberOrder], name: str, members: Mapping[str, SellerChoice]) -> Orders:
     """Return the requests or the offers as arrays, ranked for tie-breaks by member id."""
     from gridpact.ledger.orderbook.orders import Orders, Senders
 
@@ -112,7 +118,7 @@ def _book(orders: list[MemberOrder], members: Mapping[str, SellerChoice]) -> Ord
         price_micro_per_kwh=[order.price_micro_per_kwh for _, order in orders],
         energy_wh=[order.energy_wh for _, order in orders],
         submitted_ms=[order.submitted_ms for _, order in orders],
-        senders=Senders("", [owner for owner, _ in orders], members),
+        senders=Senders(name, [owner for owner, _ in orders], members),
     )
 
 

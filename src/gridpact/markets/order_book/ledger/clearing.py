@@ -33,6 +33,7 @@ from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 from gridpact.markets.order_book.ledger.gates import earlier_gates
 from gridpact.markets.order_book.ledger.orders import cut_to_limits
 from gridpact.markets.order_book.ledger.terms import terms_of
+from gridpact.markets.order_book.ledger.ties import break_ties
 
 if TYPE_CHECKING:
     from gridpact.ledger.orderbook.matching import Matching, Trades
@@ -99,6 +100,8 @@ def clear_slot(
     demand, supply = (_book(side, name, members, book_terms) for side in (bids, offers))
     if MARKETS[market.mechanism].timed:
         demand, supply = ranked_by_lot(demand), ranked_by_lot(supply)
+    else:
+        demand, supply = break_ties(draft, market.market, demand, supply)
     result = match(demand, supply, book_rules(market).tie)
     batch = ContractBatch(slot, terms.payer)
     batch.add(result.trades, bids, offers)
