@@ -158,8 +158,11 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
         elif plan.day.count(Phase.DELIVERED) < plan.day.slots:
             reason = "phases"
         elif plan.day.count(Phase.METERED) < plan.day.slots:
-            reason = "imported" if day in imported else "readings"
             final_s[day] = plan.readings_deadline_s
+            if day not in imported:
+                reason = "readings"
+            else:
+                reason = "imported" if final_s[day] > now_s else "phases"
         else:
             final_s[day] = compute_phase_due_s(view, plan, Phase.FINAL, plan.day.start_s)
             reason = "deadline" if final_s[day] > now_s else "phases"

@@ -99,6 +99,17 @@ def test_close_says_when_imported_days_become_final(traded, tmp_path):
     assert re.search(r"imported. The node has to run until \d December 2026, \d\d:00", text)
 
 
+def test_close_does_not_ask_to_wait_for_a_deadline_that_has_passed(traded, tmp_path, monkeypatch):
+    folder = shutil.copytree(traded.parent / "unfinished", tmp_path / "c")
+    report(folder, 30)
+    office = Office.open(folder)
+    later_s = office.now_s() + 10 * 86_400
+    monkeypatch.setattr(Office, "now_s", lambda _: later_s)
+    (problem,) = explain_open_days(office, [date(2026, 11, 30)])
+    assert "December" not in str(problem)
+    assert str(folder) in str(problem)
+
+
 def test_close_says_when_metered_days_become_final(traded, tmp_path):
     folder = shutil.copytree(traded.parent / "unfinished", tmp_path / "c")
     report(folder, 30)
