@@ -67,7 +67,7 @@ def audit_ledger(
     Args:
         expected_root: a block hash in hexadecimal, or a prefix of one, from an independent source.
             Without it, an audit cannot detect that the last blocks were removed.
-        since: a snapshot taken after an earlier audit; only later blocks are executed.
+        since: a snapshot that an earlier audit covered; only later blocks are executed.
         progress: called with (completed blocks, total blocks).
 
     Raises:
@@ -226,8 +226,10 @@ class Replay:
         if stored is None or record_hash(stored) != record:
             self.report_violation(f"block {height} is not the one that the snapshot was taken of")
         elif base is not None and base.height > height:
-            text = f"payloads up to block {base.height} were removed since the snapshot"
-            self.report_violation(f"{text}; audit without the snapshot, then take a new one")
+            self.report_violation(
+                f"the ledger has no payloads up to block {base.height}, as after an erasure, so "
+                "the audit cannot continue; audit without the snapshot, then take a new one"
+            )
         else:
             self.application.restore(entries, height, record, stored.time_s)
             self.report.since_height = height

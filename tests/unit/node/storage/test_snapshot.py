@@ -366,4 +366,4 @@ def test_audit_rejects_a_snapshot_that_the_ledger_does_not_extend(
     ]
     forget_participant(folder, "eve", SEED)
     (violation,) = audit_ledger(folder, since=open_snapshot(data, "june.snapshot")).violations
-    assert "were removed since the snapshot; audit without the snapshot" in violation
+    assert "audit without the snapshot" in violation

@@ -64,7 +64,7 @@ def audit(
     ] = "",
     since: Annotated[
         Path | None,
-        typer.Option(help="Snapshot taken after an earlier audit. Only later blocks are checked."),
+        typer.Option(help="Snapshot that an earlier audit covered. Only later blocks are checked."),
     ] = None,
     anchored: Annotated[
         Path | None,
@@ -243,10 +243,10 @@ def _describe_coverage(report: AuditReport) -> str:
         return "replayed from genesis"
     if report.first_height > base:
         return f"replayed from the snapshot of block {base}"
-    return (
-        f"checked, replayed from block {base + 1} on; those before by their public parts, "
-        f"since {report.pruned_payloads} payloads were removed"
-    )
+    public = f"by their public parts, since {report.pruned_payloads} payloads were removed"
+    if report.height == base:
+        return f"checked {public}"
+    return f"checked, replayed from block {base + 1} on; those before {public}"
 
 
 def prove(
