@@ -20,6 +20,7 @@ from gridpact.lab.faults.rehearsal.slots import (
     Trade,
     clear_auction,
     correct_slot,
+    rank_orders,
     settle_slot,
 )
 
@@ -63,6 +64,7 @@ class Recomputation:
         self.trades: dict[int, list[Trade]] = {}
         """The trades of each slot that was cleared in time, by its start."""
         self.lapsed: set[int] = set()
+        self._market = ""
         self.days: dict[str, range] = {}
         """The starts of each day's slots."""
         self.files: defaultdict[str, DayReadings] = defaultdict(dict)
@@ -108,6 +110,7 @@ class Recomputation:
         elif kind == "bill_day":
             self._pending.append(body)
         elif kind == "phase":
+            self._market = body.market
             for start_s in _list_starts(body.first_start_s, body.slots):
                 self._enter_phase(start_s, body.phase.name, time_s)
 
@@ -127,7 +130,8 @@ class Recomputation:
             )
 
     def _clear(self, start_s: int) -> list[Trade]:
-        return clear_auction(list(self._orders[start_s].values()))
+        orders = list(self._orders[start_s].values())
+        return clear_auction(rank_orders(orders, self._market, start_s))
 
     def _correct(self, start_s: int, readings: Readings) -> Settlement:
         return correct_slot(self.settlements[start_s], readings, self._middle_prices[start_s])

@@ -10,12 +10,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from hashlib import sha256
+from typing import NamedTuple, TypeVar
 
 BUY, SELL = 0, 1
 SIDES = (BUY, SELL)
 Readings = Mapping[str, tuple[int, int]]
 """Import and export in Wh, by member; `BUY` and `SELL` index the pair."""
+_LOT_TAG = b"gridpact/muda/v1"
+_Key = TypeVar("_Key", str, int)
 
 
 class Order(NamedTuple):
@@ -59,18 +62,31 @@ class Settlement:
         return any(item.part == "traded" for item in self.energy_wh)
 
 
-def split_pro_rata(total: int, weights: Mapping[str, int]) -> dict[str, int]:
-    """Split a total by largest remainder; equal remainders go in the order of the members' ids."""
+def split_pro_rata(total: int, weights: Mapping[_Key, int]) -> dict[_Key, int]:
+    """Split a total by largest remainder; equal remainders go in the order of the keys."""
     divisor = sum(weights.values()) or 1
-    parts = {member: total * weight // divisor for member, weight in weights.items()}
-    ranking = sorted(weights, key=lambda member: (-(total * weights[member] % divisor), member))
-    for member in ranking[: total - sum(parts.values())]:
-        parts[member] += 1
+    parts = {key: total * weight // divisor for key, weight in weights.items()}
+    ranking = sorted(weights, key=lambda key: (-(total * weights[key] % divisor), key))
+    for key in ranking[: total - sum(parts.values())]:
+        parts[key] += 1
     return parts
 
 
+def rank_orders(orders: Sequence[Order], market: str, start_s: int) -> list[Order]:
+    """Sort each side by lot if the other side has different prices, and otherwise by member."""
+    seed = sha256(bytes([len(_LOT_TAG)]) + _LOT_TAG + f"{market}/{start_s}".encode()).digest()
+    ranked = []
+    for side in SIDES:
+        own = sorted(order for order in orders if order.side == side)
+        others = (order for order in orders if order.side != side)
+        if len({(order.price_micro_per_kwh, order.limit_micro_per_kwh) for order in others}) > 1:
+            own.sort(key=lambda order: sha256(seed + order.member.encode()).digest()[:7])
+        ranked += own
+    return ranked
+
+
 def clear_auction(orders: Sequence[Order]) -> list[Trade]:
-    """Match orders at their quotes, then unfilled orders at the mean trade price, within limits."""
+    """Match ranked orders at their quotes, then unfilled ones at the mean price, within limits."""
     trades = _match_quotes(orders)
     if not trades:
         return []
@@ -119,14 +135,14 @@ def _match_quotes(orders: Sequence[Order]) -> list[Trade]:
 
 
 def _fill(orders: Sequence[Order], side: int, volume_wh: int) -> dict[Order, int]:
-    """Return the filled energy of a side's orders, best price first and then by member."""
-    own = sorted(order for order in orders if order.side == side)
+    """Return the filled energy of a side's orders, best price first and then by rank."""
+    own = [order for order in orders if order.side == side]
     filled_wh: dict[Order, int] = {}
     for price in sorted({order.price_micro_per_kwh for order in own}, reverse=side == BUY):
         level = [order for order in own if order.price_micro_per_kwh == price]
-        weights = {order.member: order.energy_wh for order in level}
+        weights = {rank: order.energy_wh for rank, order in enumerate(level)}
         parts = split_pro_rata(min(volume_wh, sum(weights.values())), weights)
-        filled_wh |= {order: parts[order.member] for order in level if parts[order.member]}
+        filled_wh |= {level[rank]: part for rank, part in parts.items() if part}
         volume_wh -= sum(parts.values())
     return filled_wh
 
