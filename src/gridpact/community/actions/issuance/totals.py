@@ -74,7 +74,8 @@ def _compare_with_ledger(
     lump_sums = {
         (item, get_day(line).replace(day=1), line.correction < 0)
         for line, item in items
-        if item not in (None, "energy")
+        # A microgrid can pay a member's share of the gain without any energy.
+        if item is not None and (item != "energy" or not line.energy_wh)
     }
     rest_wh: Counter[str | None] = Counter()
     for row in rows:
