@@ -13,7 +13,7 @@ from tests.properties.office_driver import Sequence, run_seeds
 from tests.support.document_rules import broken_rules
 
 from gridpact.community.actions import contract_steps as actions
-from gridpact.community.creation import create
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.invoicing.factur_x import write_xml
@@ -24,7 +24,6 @@ from gridpact.community.payments.direct import mark_paid
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.core.errors import InputError
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 
@@ -72,7 +71,7 @@ class MarketSequence(Sequence):
         )
         self.fee_cents = rng.choice([0, 150, 150])
         self.vat = rng.choice(list(ORGANISER_VAT))
-        create(self.folder, self.write_settings(), SharingKey.CONTRACTS, None)
+        create_community(self.folder, self.write_settings(), Founding(mechanism="contracts"), None)
         self.key = unlock(self.folder / KEY)
         self.send_table()
         self.sales_references = {

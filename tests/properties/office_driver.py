@@ -29,6 +29,7 @@ from tests.properties.office_requests import Clients
 from gridpact.community import ledger_cache
 from gridpact.community.actions import bookings
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
@@ -37,7 +38,6 @@ from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.registration.editing import plan_edit
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.actions.settings_file import SettingsText, read_settings_text, save_settings
-from gridpact.community.creation import create
 from gridpact.community.database.connection import read_database
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import format_member
@@ -55,7 +55,6 @@ from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.views.checks import check_statements
 from gridpact.core.errors import InputError
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 
@@ -135,7 +134,7 @@ class Sequence:
         self.community = draw_community(rng)
         for number in self.own:
             self.community.find_member(number).is_own = True
-        create(self.folder, self.write_settings(), SharingKey.DYNAMIC, None)
+        create_community(self.folder, self.write_settings(), Founding(), None)
         self.key = unlock(self.folder / KEY)
         self.send_table()
         self.send_readings(DAYS[: rng.randint(1, len(DAYS))])

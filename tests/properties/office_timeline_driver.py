@@ -17,19 +17,18 @@ from tests.properties.office_timeline_model import CHOICES, DAYS, FACT_OF, FACTS
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.differences import AnswerDifferences
 from gridpact.community.actions.execution import Request, apply_plan, make_plan
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.issuance.close import preview
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
-from gridpact.community.creation import create
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import unlock
 
 SETTINGS_TEXT = """
@@ -100,7 +99,7 @@ class TimelineSequence:
         values = {key.split(".")[-1]: repr(steps[START]) for key, steps in self.timeline.items()}
         self.log.append(", ".join(f"{key} = {own[START]}" for key, own in self.timeline.items()))
         text = SETTINGS_TEXT.format(billing=billing, correction_days=correction_days, **values)
-        create(self.folder, text, SharingKey.DYNAMIC, None)
+        create_community(self.folder, text, Founding(), None)
         self.key = unlock(self.folder / KEY)
         self.import_table()
         counts[f"billing by {billing}"] += 1

@@ -22,12 +22,11 @@ from tests.released.accounts import (
 from tests.released.recordings import copy_private, name_recording
 
 from gridpact.community.actions.accepted_timeline import record_timeline
-from gridpact.community.creation import create
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.office import Office
 from gridpact.community.settings import example
 from gridpact.community.views.timeline_questions import list_timeline_questions
-from gridpact.markets.sharing.rules import SharingKey
 
 RECORDED = read_recorded()
 each_office = pytest.mark.parametrize("released", list_offices(), ids=name_recording)
@@ -46,7 +45,7 @@ def expected(released):
 @pytest.fixture(scope="module")
 def new_schema(tmp_path_factory):
     folder = tmp_path_factory.mktemp("new") / "sonnfeld"
-    create(folder, example("Sonnfeld", "UTC", "en"), SharingKey.DYNAMIC, None)
+    create_community(folder, example("Sonnfeld", "UTC", "en"), Founding(), None)
     return read_schema(folder)
 
 

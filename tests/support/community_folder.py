@@ -9,15 +9,14 @@ from collections.abc import Iterable
 from datetime import date, timedelta
 from pathlib import Path
 
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.registration.update import apply_update, update_of
-from gridpact.community.creation import create
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.tax_profile import read_profile
 from gridpact.community.office import KEY, Office
 from gridpact.community.settings import example
 from gridpact.core.model import Bill
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import unlock
 
 ADA, SUN, BEN = ("AT" + "0" * 30 + str(n) for n in (1, 2, 3))
@@ -59,7 +58,7 @@ def new_office(folder: Path, table: str = TABLE, profile: Path | None = None) ->
     settings = example("Sonnfeld", "Europe/Vienna", "de", own, own_profile=bool(own)).replace(
         "delivered = 12", "delivered = 10"
     )
-    create(folder / "c", with_sender(settings), SharingKey.DYNAMIC, None, profile=profile)
+    create_community(folder / "c", with_sender(settings), Founding(), None, profile=profile)
     found = Office.open(folder / "c")
     join(found, table)
     return found

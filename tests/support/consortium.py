@@ -2,6 +2,7 @@
 
 from tests.support.trading_community import init, run
 
+from gridpact.community.office import LEDGER
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.node.duty_key import DUTY_KEY
 
@@ -23,3 +24,12 @@ def approve_by_partners(folder, number):
     for partner in (2, 3):
         out = run("proposal", "approve", folder, number, "--key", key_of(folder, partner))
     return out
+
+
+def share_one_ledger(folder):
+    """Let the office's and all partners' commands write the office's ledger, without any node."""
+    (folder / "node.json").unlink()
+    for partner in locate_local_validators(folder).iterdir():
+        (partner / "node.json").unlink()
+        # The link is relative, so that a copy of the parent folder has its own.
+        (partner / LEDGER).symlink_to(f"../../{folder.name}/{LEDGER}")

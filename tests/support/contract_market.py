@@ -10,11 +10,10 @@ from datetime import date, timedelta
 from tests.support.community_folder import FIRST, SUNNY, join, take, with_sender
 
 from gridpact.community.actions import contract_steps as actions
-from gridpact.community.creation import create
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.settings import CONTRACTS, example
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import unlock
 
 POINTS = {name: f"AT{n:031}" for n, name in enumerate(("Rosa", "Ada", "Ben", "Cyd"), 1)}
@@ -30,7 +29,7 @@ SIGNED = date(2026, 10, 20)
 def new_market(folder, table=TABLE):
     """Create the market in `folder / "c"`, with members and without contracts."""
     settings = with_sender(example("Sonnfeld", "Europe/Vienna", "de", market=CONTRACTS))
-    create(folder / "c", settings, SharingKey.CONTRACTS, None)
+    create_community(folder / "c", settings, Founding(mechanism="contracts"), None)
     office = Office.open(folder / "c")
     join(office, table)
     return office

@@ -6,6 +6,7 @@ The members are those of `trading_invoices`, and take part from 29 November (day
 from unittest.mock import patch
 
 from tests.support import trading_invoices
+from tests.support.consortium import share_one_ledger
 from tests.support.partner_copies import NAMES, TABLE
 from tests.support.sepa_office import configure
 from tests.support.trading_community import admit, day, init, run
@@ -34,10 +35,7 @@ def found_witnessed(parent, *options, market="auction", witness=WITNESS, table=T
     defaults += ("--witness", witness) if witness else ()
     with patch("gridpact.community.actions.founding.EMBEDDED", "pbft"):  # allows a stepped clock
         folder = init(parent, market, *defaults, *options)
-    for name, path in NAMES.items():
-        (parent / path / "node.json").unlink()
-        if name != "operator":  # The link is relative, so that a copy of `parent` has its own.
-            (parent / path / LEDGER).symlink_to(f"../../{NAMES['operator']}/{LEDGER}")
+    share_one_ledger(folder)
     admit(folder, table)
     configure(Office.open(folder), language='"en"', creditor_id='"AT61ZZZ01234567890"')
     return Witnessed(parent)

@@ -360,8 +360,9 @@ class Office:
         """Check the settings against the ledger's market, and adopt its prices or sharing key."""
         market = CONTRACTS if has_supply_contracts(self.market) else self.market.mechanism
         _require_same("market", self.settings.market, market)
-        if self.settings.is_trading:
+        if self.genesis.terms:
             _require_same("time_zone", self.settings.time_zone, self.terms.terms[0].time_zone)
+        if self.settings.is_trading:
             self.settings = self.settings.apply_terms(self.terms)
             if not self.has_partners:  # Otherwise a stolen key may have settled such a day.
                 self.require_shared_days()
@@ -370,7 +371,7 @@ class Office:
 
     def require_shared_days(self) -> None:
         """Raise InputError if the settings leave out a day that was shared, and so has bills."""
-        if not self.terms.terms:
+        if not self.settings.is_trading:
             return
         first = min(self.open_days(), default=date.max)
         is_left_out = first < (self.settings.sharing_from or date.max)

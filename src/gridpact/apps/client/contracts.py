@@ -89,6 +89,8 @@ class Contracts(msgspec.Struct, frozen=True):
     """The member's contracts, and the offers that it has made."""
     offers: list[Contract]
     """The offers that the member can accept."""
+    ledger_ids: dict[str, str] = {}
+    """The ids in `plants` and `points` by metering point. On validators, they are pseudonyms."""
 
 
 def choose_point(field: str, point: str, points: Sequence[str]) -> str:

@@ -219,7 +219,7 @@ class MemberClient:
 
         def build(contracts: Contracts) -> ShareOffer:
             terms = SupplyTerms(
-                choose_point("plant", plant, contracts.plants),
+                choose_point("plant", contracts.ledger_ids.get(plant, plant), contracts.plants),
                 share_ppm,
                 price_micro_per_kwh,
                 first_day.isoformat(),
@@ -243,7 +243,8 @@ class MemberClient:
         check_types(offer=(offer, Contract), first_day=(first_day, date))
 
         def build(contracts: Contracts) -> ShareAcceptance:
-            details = choose_point("point", point, contracts.points), first_day.isoformat()
+            chosen = choose_point("point", contracts.ledger_ids.get(point, point), contracts.points)
+            details = chosen, first_day.isoformat()
             return ShareAcceptance(*offer.identify(contracts.today), offer.build_terms(), *details)
 
         return self._sign_step(Kind.ACCEPT_SHARE, build)

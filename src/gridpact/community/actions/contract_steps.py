@@ -25,7 +25,7 @@ from gridpact.community.membership.contract_parties import list_contracts
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.membership.keys import is_key_suspended
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET, send_with_shared_keys
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.settlement import plan_settlement
@@ -118,9 +118,9 @@ def offer(  # noqa: PLR0913 - one argument for each term
     _check_range("first_day", first_day, find_first_correctable_day(office), LAST_DATE)
     if last_day is not None:
         _check_range("last_day", last_day, first_day, LAST_DATE)
-    holding = _choose_point(seller, plant, "plant", first_day, last_day or LAST_DATE)
+    holding = _choose_point(office, seller, plant, "plant", first_day, last_day or LAST_DATE)
     days = first_day.isoformat(), last_day.isoformat() if last_day else OPEN_END
-    plant = point_id(holding.point)
+    plant = ledger_point_id(office, holding.point)
     free_ppm = compute_free_share_ppm(list_contracts(office, seller.id), plant, *days)
     if share_ppm <= 0:
         _reject("share", Message("Enter a share above 0 %."))
@@ -196,10 +196,11 @@ def accept(  # noqa: PLR0913 - all but five are optional
         _reject("contract", Message("This offer expired on {day}.", day=last_day))
     first_day = first_day or earliest
     _check_range("first_day", first_day, earliest, last_day)
-    holding = _choose_point(buyer, point, "point", first_day, last_day)
+    holding = _choose_point(office, buyer, point, "point", first_day, last_day)
+    point = ledger_point_id(office, holding.point)
     if by_member and first_day <= today:
-        _protect_other_sellers(office, contract, point_id(holding.point), first_day, today)
-    details = contract.terms, point_id(holding.point), first_day.isoformat()
+        _protect_other_sellers(office, contract, point, first_day, today)
+    details = contract.terms, point, first_day.isoformat()
     acceptance = ShareAcceptance(*_identify(contract, today), *details)
     _send(office, buyer, key, Kind.ACCEPT_SHARE, acceptance, author)
     settle_again(office, key, first_day)
@@ -381,11 +382,11 @@ def _list_points(person: Person, *, gives: bool) -> list[Holding]:
 
 
 def _choose_point(
-    person: Person, point: str, field: str, first_day: date, last_day: date
+    office: Office, person: Person, point: str, field: str, first_day: date, last_day: date
 ) -> Holding:
     """Return the named metering point of a member, or its only one on these days."""
     holdings = {
-        point_id(row.point): row
+        ledger_point_id(office, row.point): row
         for row in _list_points(person, gives=field == "plant")
         if row.first_day <= last_day and first_day <= row.last_day
     }
@@ -399,10 +400,12 @@ def _choose_point(
         _reject(field, text)
     if not point and len(holdings) == 1:
         return next(iter(holdings.values()))
-    if point_id(point) not in holdings:
+    # A step that the member has signed names the point by its id on the ledger.
+    chosen = holdings.get(point) or holdings.get(ledger_point_id(office, point))
+    if chosen is None:
         points = ", ".join(row.point for row in holdings.values())
         _reject(field, Message("Choose one of these metering points: {points}", points=points))
-    return holdings[point_id(point)]
+    return chosen
 
 
 def _check_price(office: Office, price_micro_per_kwh: int) -> None:

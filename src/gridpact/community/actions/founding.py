@@ -1,4 +1,4 @@
-"""The creation of a trading community's folder, with its keys and its genesis file."""
+"""The creation of a community's folder, with its keys and its genesis file."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from gridpact.community.creation import LIMITS, create_folder, create_ledger, require_empty
-from gridpact.community.office import KEY, MARKET, OFFICE, SETTINGS
-from gridpact.community.settings import CO2_MAX, read_settings
+from gridpact.community.office import INTERVAL_S, KEY, MARKET, OFFICE, SETTINGS
+from gridpact.community.settings import CO2_MAX, CONTRACTS, SHARING, read_settings
 from gridpact.community.trading.grid_limits import GRID_LIMITS, GRID_LIMITS_TEMPLATE
-from gridpact.community.trading.terms import build_first_terms, change_terms
+from gridpact.community.trading.terms import build_first_terms, build_sharing_terms, change_terms
 from gridpact.community.trading.validators import Consortium, locate_local_validators
 from gridpact.core.errors import EXTRAS, InputError, Problem, closest, install
 from gridpact.core.files import written_aside
@@ -26,6 +26,7 @@ from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.ledger.app import genesis5
+from gridpact.ledger.app.genesis_files import GENESIS_VERSION
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import (
     FallbackRule,
@@ -36,6 +37,7 @@ from gridpact.ledger.rules.genesis import (
     Validator,
 )
 from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.markets.sharing.rules import MIDDLE, SharingKey, SharingRules
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.signer.keyfile import public_key
 
@@ -48,14 +50,17 @@ if TYPE_CHECKING:
 GRID = "grid"
 """Name of the community's copy of its grid model: a folder, or a file with `.json` added."""
 SPEED_MAX = 86_400
-_OFFICE_ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.ISSUER
+_OFFICE_ROLES = Role.OPERATOR | Role.METERING_OPERATOR
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Founding:
-    """The choices that go into a trading community's genesis file."""
+    """The choices that go into a community's genesis file."""
 
-    mechanism: str
+    mechanism: str = SHARING
+    """A market design, `SHARING` or `CONTRACTS`."""
+    key: SharingKey = SharingKey.DYNAMIC
+    """The permanent key by which a sharing community divides its energy."""
     first_day: date | None = None
     """First trading day; by default tomorrow."""
     slot_minutes: int = 15
@@ -75,8 +80,20 @@ class Founding:
     """Whether the grid operator limits connections where the grid model would be overloaded."""
     consortium: Consortium = field(default_factory=Consortium)
 
+    @property
+    def is_trading(self) -> bool:
+        """Whether members trade. Otherwise only `key` and `consortium` apply."""
+        return self.mechanism not in (SHARING, CONTRACTS)
+
+    @property
+    def has_node(self) -> bool:
+        """Whether a node runs the ledger. Otherwise the office's commands write it themselves."""
+        return self.is_trading or bool(self.consortium.list_founders())
+
     def list_problems(self) -> Iterator[Problem]:
         """Yield the choices that are not allowed."""
+        if not self.is_trading:
+            return
         if self.mechanism not in MARKETS:
             hint = closest(self.mechanism, MARKETS)
             yield Problem(
@@ -112,7 +129,7 @@ class Founding:
             yield Problem("--witness", text)
 
 
-def create_trading_community(
+def create_community(
     folder: Path,
     settings: str,
     founding: Founding,
@@ -120,10 +137,16 @@ def create_trading_community(
     finish: Callable[[Path], None] = lambda _: None,
     profile: Path | None = None,
 ) -> Genesis:
-    """Create a trading community's folder atomically; see `gridpact.community.creation.create`.
+    """Create a community's folder atomically.
+
+    Args:
+        settings: text of its `community.toml`.
+        passphrase: encrypts the office's key; with None, anyone who can read the folder can sign.
+        finish: called with the temporary folder just before it is renamed.
+        profile: the community's own tax profile, which is copied into the folder.
 
     Raises:
-        InputError: a folder is not empty, or a choice or the grid model is wrong.
+        InputError: a folder is not empty, or the passphrase, a choice or the grid model is wrong.
     """
     consortium, partners = founding.consortium, locate_local_validators(folder.resolve())
     with ExitStack() as stack:
@@ -135,7 +158,8 @@ def create_trading_community(
         genesis = build_genesis(aside, founding, chosen, office_key)
         if founding.grid_limits:
             (aside / GRID_LIMITS).write_text(GRID_LIMITS_TEMPLATE, "utf-8")
-        consortium.write_folders(aside, partners, genesis)
+        if founding.has_node:
+            consortium.write_folders(aside, partners, genesis)
         create_ledger(aside, genesis, consortium.engine)
         finish(aside)
     return genesis
@@ -149,28 +173,34 @@ def preview_terms(founding: Founding, settings: Settings) -> MarketTerms:
 def build_genesis(
     folder: Path, founding: Founding, settings: Settings, office_key: bytes
 ) -> Genesis:
-    """Return a new market's genesis, and copy its grid model into `folder`."""
+    """Return the genesis of a community's ledger, and copy its grid model into `folder`."""
     market = _define_market(founding)
-    terms = _choose_terms(founding, market, settings)
-    rehearsal = founding.rehearsal_clock
-    if rehearsal is None and founding.rehearsal_speed is not None and terms.timetable is not None:
-        opening_s = terms.start_s - terms.timetable.open_s
-        rehearsal = Rehearsal(opening_s, int(time.time()), founding.rehearsal_speed)
+    roles = _OFFICE_ROLES
+    if founding.is_trading:
+        roles |= Role.ISSUER
+    if not founding.has_node:
+        roles |= Role.VALIDATOR
     genesis = Genesis(
-        version=genesis5.VERSION,
+        version=GENESIS_VERSION,
         app_version=RULES_VERSION,
         chain=MARKET,
         currency=settings.currency,
         network=_copy_grid(founding.grid, folder) if founding.grid else "",
         previous=b"",
         markets=[market],
-        parties=[GenesisParty(OFFICE, office_key, int(_OFFICE_ROLES))],
-        validators=[],
+        parties=[GenesisParty(OFFICE, office_key, int(roles))],
+        validators=[Validator(OFFICE, 1)],
         limits=LIMITS,
         fallback=FallbackRule(quorum=1, delay_s=SECONDS_PER_DAY),
-        terms=[terms],
-        rehearsal=rehearsal,
     )
+    if not founding.has_node:
+        return genesis
+    terms = _choose_terms(founding, market, settings)
+    rehearsal = founding.rehearsal_clock
+    if rehearsal is None and founding.rehearsal_speed is not None and terms.timetable is not None:
+        opening_s = terms.start_s - terms.timetable.open_s
+        rehearsal = Rehearsal(opening_s, int(time.time()), founding.rehearsal_speed)
+    genesis = replace(genesis, version=genesis5.VERSION, terms=[terms], rehearsal=rehearsal)
     return assign_validators(genesis, founding.consortium)
 
 
@@ -187,6 +217,9 @@ def assign_validators(genesis: Genesis, consortium: Consortium) -> Genesis:
 
 
 def _define_market(founding: Founding) -> Market:
+    if not founding.is_trading:
+        key = SharingKey.CONTRACTS if founding.mechanism == CONTRACTS else founding.key
+        return Market(MARKET, INTERVAL_S, SHARING, SharingRules(key, MIDDLE, [], []))
     length_s, definition = founding.slot_minutes * 60, MARKETS[founding.mechanism].definition
     if definition:
         market: Market = load(definition)(MARKET, length_s)
@@ -212,6 +245,8 @@ def _apply_rules(market: Market, rules: Mapping[str, object]) -> Market:
 
 
 def _choose_terms(founding: Founding, market: Market, settings: Settings) -> MarketTerms:
+    if not founding.is_trading:
+        return build_sharing_terms(market, settings.time_zone)
     today = datetime.fromtimestamp(time.time(), settings.zone).date()
     first_day = founding.first_day or today + timedelta(days=1)
     if not 2000 <= first_day.year < 2100:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from gridpact.community import clock
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.bills import parse_seller
@@ -91,7 +91,9 @@ def _check_metering_points(
     first_correctable = find_first_correctable_day(office)
     for contract in list_contracts(office):
         for member_id in {contract.seller, contract.buyer} & before.keys():
-            old, new = (_find_last_day(contract, side, member_id) for side in (before, after))
+            old, new = (
+                _find_last_day(office, contract, side, member_id) for side in (before, after)
+            )
             if new >= old or old < first_correctable:
                 continue
             text = Message(
@@ -108,7 +110,9 @@ def _check_metering_points(
             yield Problem(before[member_id].name, text)
 
 
-def _find_last_day(contract: SupplyContract, members: dict[str, Member], member_id: str) -> date:
+def _find_last_day(
+    office: Office, contract: SupplyContract, members: dict[str, Member], member_id: str
+) -> date:
     """Return the last day of a contract on which a party has its metering point, or `date.min`."""
     is_seller = member_id == contract.seller
     point = contract.terms.plant if is_seller else contract.point
@@ -116,7 +120,7 @@ def _find_last_day(contract: SupplyContract, members: dict[str, Member], member_
     days = (
         min(row.last_day, last)
         for row in members[member_id].holdings
-        if point_id(row.point) == point
+        if ledger_point_id(office, row.point) == point
         and (row.gives if is_seller else row.takes)
         and max(row.first_day, first) <= min(row.last_day, last)
     )

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.contracts.records import list_day_deliveries
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET
 from gridpact.community.readings.operator_report import ROUNDING_WH, Difference
 from gridpact.core.text.translation import Energy, Message
@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 
 def compare_with_shares(office: Office, readings: Readings) -> Iterator[Difference]:
     """Allocate a report's energy by the contracts' shares, and yield the differences."""
-    contracts, names = list_contracts(office), list(map(point_id, readings.points))
+    contracts = list_contracts(office)
+    names = [ledger_point_id(office, point) for point in readings.points]
     ends = [*readings.firsts[1:], len(readings.starts_s)]
     for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
         taken, allocated, fed_in, _ = readings.wh[:, :, first:end].tolist()

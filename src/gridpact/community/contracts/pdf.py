@@ -163,7 +163,7 @@ def _summarize(
             (Message("Metering point of the plant"), contract.seller, terms.plant),
             (Message("Metering point of the buyer"), contract.buyer, contract.point),
         ):
-            holding = find_holding(people[member], point) if member in people else None
+            holding = find_holding(office, people[member], point) if member in people else None
             yield label, holding.point if holding else point
     percent = Decimal(100 * terms.share_ppm) / WHOLE_PPM
     yield Message("Share"), Message("{percent} % of the plant's feed-in", percent=percent)

@@ -6,7 +6,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -35,9 +35,11 @@ def find_contract(office: Office, contract_id: str) -> SupplyContract:
     raise InputError([Problem("contract", text)])
 
 
-def find_holding(person: Person, point: str) -> Holding | None:
+def find_holding(office: Office, person: Person, point: str) -> Holding | None:
     """Return the latest row of a member's metering point, given its id on the ledger."""
-    holdings = [row for row in person.member.holdings if point_id(row.point) == point]
+    holdings = [
+        row for row in person.member.holdings if ledger_point_id(office, row.point) == point
+    ]
     return max(holdings, key=lambda row: row.last_day, default=None)
 
 

@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
     from gridpact.community.periods.bill_lines import BillLines
     from gridpact.node.storage.store import LedgerStore
 
@@ -141,7 +142,7 @@ class SellerInvoices:
             messages.append(CORRECTED)
         if len(routes) > 1:
             messages.append(MIXED_PAYMENT)
-        if plants := _name_points(seller, (contract.terms.plant for contract in contracts)):
+        if plants := _name_points(self._office, seller, (item.terms.plant for item in contracts)):
             messages.insert(
                 0, Message("Metering point of the plant: {points}", points=", ".join(plants))
             )
@@ -172,7 +173,7 @@ class SellerInvoices:
             account_holder=(not is_gift and seller.member.account_holder) or msgspec.UNSET,
             mandate=draft.mandate if through_organiser else None,
             qr_iban=draft.qr_iban if through_organiser else msgspec.UNSET,
-            metering_points=_name_points(buyer, (contract.point for contract in contracts)),
+            metering_points=_name_points(self._office, buyer, (item.point for item in contracts)),
         )
         check_draft(document, settings.tax)
         return [document]
@@ -236,7 +237,7 @@ def _sum_energy(lines: Iterable[BillLine]) -> dict[tuple[str, date, int], int]:
     return {key: energy_wh for key, energy_wh in sorted(sums.items()) if energy_wh}
 
 
-def _name_points(person: Person, points: Iterable[str]) -> tuple[str, ...]:
+def _name_points(office: Office, person: Person, points: Iterable[str]) -> tuple[str, ...]:
     """Return metering points as the grid operator names them, given their ids on the ledger."""
-    holdings = (find_holding(person, point) for point in points)
+    holdings = (find_holding(office, person, point) for point in points)
     return tuple(dict.fromkeys(holding.point for holding in holdings if holding))

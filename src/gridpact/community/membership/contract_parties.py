@@ -10,7 +10,7 @@ from datetime import date, timedelta
 from msgspec import structs
 
 from gridpact.community.member_types import Holding, Person
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.office import MARKET, Office
 from gridpact.ledger.supply.types import Supplies, SupplyContract, supply_key
 
@@ -33,7 +33,7 @@ def restrict_to_contracts(office: Office, people: Sequence[Person]) -> Sequence[
     holdings = defaultdict(list)
     for person in people:
         for holding in person.member.holdings:
-            holdings[person.id, point_id(holding.point)].append(holding)
+            holdings[person.id, ledger_point_id(office, holding.point)].append(holding)
     spans: dict[tuple[str, Holding], list[tuple[date, date]]] = defaultdict(list)
     for contract in list_contracts(office):
         first_day, last_day = map(date.fromisoformat, (contract.first_day, contract.last_day))

@@ -28,6 +28,7 @@ from gridpact.community.periods.shared_rows import name_priced_points, sum_share
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.settings import Settings
+from gridpact.community.trading.market_days import list_deferred_days, plan_deferred_days
 from gridpact.core.errors import Problem
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
@@ -168,11 +169,11 @@ class Mode(ABC):
 
     def list_unbilled_days(self) -> list[date]:
         """Return a market's final or complete shared days that are on no period's bill yet."""
-        return []
+        return list_deferred_days(self.office)
 
     def plan_day_billing(self, pending: Sequence[Task] = ()) -> list[Task]:
-        """Plan the transfer of a market's final days to the bills, after `pending` is written."""
-        return []
+        """Plan the billing of the days that had to wait, after `pending` is written."""
+        return plan_deferred_days(self.office, pending)
 
     # Documents
 

@@ -69,10 +69,7 @@ def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]
     # The database also knows a period whose close was interrupted before it reached the ledger.
     with read_database(office.folder) as db:
         closed = select_closed_periods(db)
-    tasks = []
-    # A settlement knows only the ledger's closed periods, so it waits for an interrupted close.
-    if office.witness and not pending and office.issued_periods().issuperset(closed):
-        tasks = _plan_shared_days(office)
+    tasks = plan_deferred_days(office, pending)
     if not (days := sorted([*office.open_days(), *list_unbilled_days(office)])):
         return tasks
     if pending:
@@ -114,8 +111,14 @@ def _plan_traded_days(
     return tasks
 
 
-def _plan_shared_days(office: Office) -> list[Task]:
+def plan_deferred_days(office: Office, pending: Sequence[Task] = ()) -> list[Task]:
     """Plan the settlements that the witness has delayed beyond the change that caused them."""
+    if pending or not office.witness:
+        return []
+    # A settlement knows only the ledger's closed periods, so it waits for an interrupted close.
+    with read_database(office.folder) as db:
+        if not office.issued_periods().issuperset(select_closed_periods(db)):
+            return []
     people, days = read_people(office.folder), set(list_deferred_days(office))
     if any(map(office.is_shared, office.open_days())):
         days.update(filter(office.is_shared, find_stale_days(office, people)))

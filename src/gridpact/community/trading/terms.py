@@ -16,7 +16,7 @@ from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.days.derived_readings import waits_for_files
 from gridpact.ledger.rules.tariffs import leaves_room
-from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, Timetable
+from gridpact.ledger.rules.terms import NEVER, MarketTerms, ReadingSource, Timetable
 from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
 
 if TYPE_CHECKING:
@@ -56,6 +56,11 @@ def build_first_terms(market: Market, first_day: date, time_zone: str) -> Market
         own_supplier=1,
         readings=ReadingSource.METERING_OPERATOR,
     )
+
+
+def build_sharing_terms(market: Market, time_zone: str) -> MarketTerms:
+    """Return the terms that validators need of a community whose members do not trade."""
+    return replace(build_first_terms(market, date.fromisoformat(NEVER), time_zone), timetable=None)
 
 
 def change_terms(

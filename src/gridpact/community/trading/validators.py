@@ -1,4 +1,4 @@
-"""The validators of a new trading community, and their folders.
+"""The validators of a new community, and their folders.
 
 A partner organisation creates its own keys and sends only their public halves, in a candidate file.
 """

@@ -10,11 +10,11 @@ from pathlib import Path
 import numpy as np
 
 from gridpact.community.actions.bookings import book
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.issuance.close import end_days, preview_closed_bills
 from gridpact.community.actions.issuance.issue import record_bills
 from gridpact.community.actions.issuance.period_facts import plan_facts
 from gridpact.community.actions.registration.update import apply_update, update_of
-from gridpact.community.creation import create
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import INTERVAL_S, KEY, Office
 from gridpact.community.payments.balances import payable_items
@@ -24,7 +24,6 @@ from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.community.settings import example
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.lab.invoice_sender import add_sender
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import SigningKey, unlock
 
 SLOTS = 96
@@ -38,7 +37,7 @@ def write_community(folder: Path, days: int, members: int, today: date) -> None:
     It is made as the commands would, but without meter files and PDFs, which no timed page reads.
     """
     settings = add_sender(example("Village", "UTC", "en"))
-    create(folder, settings, SharingKey.DYNAMIC, None)
+    create_community(folder, settings, Founding(), None)
     office, key = Office.open(folder), unlock(folder / KEY)
     points = [f"AT{number:031}" for number in range(members)]
     all_days = [today - timedelta(days=age) for age in range(days, 0, -1)]

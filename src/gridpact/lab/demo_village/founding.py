@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.community.actions.founding import Founding, create_trading_community
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.demo_guard import DEMO
 from gridpact.community.trading.grid_limits import GRID_LIMITS
 from gridpact.community.trading.validators import OPERATOR, Consortium, locate_local_validators
@@ -109,7 +109,7 @@ def create_village(
         consortium=consortium,
     )
     settings = f'parent = "{parent}"\n{_SETTINGS}' if parent else _SETTINGS
-    create_trading_community(folder, settings, founding, None, _finish_folder)
+    create_community(folder, settings, founding, None, _finish_folder)
     for home in locate_validators(folder).values():
         write_settings(home, replace(read_settings(home), one_way_ms=ONE_WAY_MS))
 

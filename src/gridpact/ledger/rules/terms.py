@@ -2,6 +2,9 @@
 
 A market with terms is a *real market*. A market without terms follows only the phases that its
 operator sends, as in a simulation.
+
+The days before a real market's first day are shared by a key or by contracts. A community that
+does only that has terms if it runs on validators, and their first day is `NEVER`.
 """
 
 from __future__ import annotations
@@ -18,6 +21,8 @@ from gridpact.core.units import SECONDS_PER_DAY
 
 Duration = Annotated[int, Meta(ge=0, le=31 * SECONDS_PER_DAY)]
 Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
+NEVER = "9999-01-01"
+"""The first trading day of a community whose members do not trade."""
 
 
 def is_date(text: str) -> bool:
@@ -93,6 +98,11 @@ class MarketTerms(Wire, frozen=True):
     """1 if members keep their own supplier, so that grid energy is shown but not posted."""
     readings: ReadingSource
 
+    @property
+    def has_trading(self) -> bool:
+        """Whether members ever trade. Otherwise only the time zone and `readings` apply."""
+        return self.first_day != NEVER
+
     def build_tariff(self, billing_day: str) -> SlotTariff:
         """Return the standing prices as the tariff of a day."""
         return SlotTariff(
@@ -129,6 +139,12 @@ def terms_key(market: str) -> str:
 def is_real_market(state: StateReader, market: str) -> bool:
     """Return whether a market has terms."""
     return state.get(terms_key(market), TermsHistory) is not None
+
+
+def only_shares(state: StateReader, market: str) -> bool:
+    """Return whether a market has terms under which all days are shared, and none is traded."""
+    terms = get_terms(state, market, 0)
+    return terms is not None and not terms.has_trading
 
 
 def get_terms(state: StateReader, market: str, time_s: int) -> MarketTerms | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -82,11 +83,11 @@ def init(
 
     Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
     """
+    from gridpact.community.actions.founding import create_community
     from gridpact.community.actions.office_key import new_code
-    from gridpact.community.creation import create
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.office import KEY, SETTINGS, command_line
-    from gridpact.community.settings import CONTRACTS, SHARING, example
+    from gridpact.community.settings import CONTRACTS, example
     from gridpact.markets.sharing import rules
     from gridpact.node.signer.keyfile import find_passphrase
 
@@ -101,10 +102,9 @@ def init(
     if country not in {None, profile.country}:
         text = f"{country!r} differs from {profile.country} in the tax profile; leave it out"
         problems.append(Problem("--country", text))
-    founding = None
-    if market not in {SHARING, CONTRACTS}:
-        founding = options.read_founding(command, market)
-        problems += founding.list_problems()
+    founding = options.read_founding(command, market)
+    problems += founding.list_problems()
+    if founding.is_trading:
         problems += check_first_terms(folder, founding, allowances)
     if problems:
         raise InputError(problems)
@@ -130,14 +130,9 @@ def init(
         market=market,
         certificates=certificates or "",
     )
-    if founding is None:
-        allocation = rules.SharingKey.CONTRACTS if market == CONTRACTS else rules.KEYS[key]
-        create(folder, settings, allocation, passphrase, finish, tax_profile)
-    else:
-        from gridpact.community.actions.founding import create_trading_community
-
-        arguments = folder, settings, founding, passphrase, finish, tax_profile
-        genesis = create_trading_community(*arguments)
+    founding = replace(founding, key=rules.KEYS[key])
+    genesis = create_community(folder, settings, founding, passphrase, finish, tax_profile)
+    if founding.has_node:
         validators = options.describe_validators(founding.consortium)
         nodes = options.describe_nodes(folder, founding.consortium, genesis)
         scheme = start_scheme(folder, allowances)

@@ -184,13 +184,13 @@ def check_options(command: typer.Context, market: str) -> Iterator[Problem]:
     from gridpact.core.model.certificate_schemes import SCHEMES
 
     given, values = list_given(command), command.params
-    has_terms = "terms" in find_mode(market).setting_keys
+    is_trading = "terms" in find_mode(market).setting_keys
     for option in command.command.params:
         if option.name not in given:
             continue
-        if option.name == "key" and has_terms:
+        if option.name == "key" and is_trading:
             yield Problem("--key", "applies only to sharing; leave it out")
-        elif getattr(option, "rich_help_panel", None) in {_TRADING, _VALIDATORS} and not has_terms:
+        elif getattr(option, "rich_help_panel", None) == _TRADING and not is_trading:
             yield Problem(option.opts[0], "applies only if members trade; add --market auction")
         elif option.name == "port" and (values["local_validators"] or 1) > 1:
             continue
@@ -261,10 +261,12 @@ def _parse_speed(text: str | None) -> int | None:
 
 
 def describe_market(genesis: Genesis) -> Iterator[str]:
-    """Describe a new market and its terms."""
+    """Describe a new market and its terms; nothing if members do not trade."""
     from gridpact.community.trading.terms import format_terms, warn_of_low_prices
 
     market, terms = genesis.markets[0], genesis.terms[0]
+    if not terms.has_trading:
+        return
     kind = "market" if genesis.rehearsal is None else "rehearsal"
     minutes = market.slot_length_s // 60
     yield f"{market.mechanism} {kind} from {terms.first_day}, in slots of {minutes} min"
@@ -292,7 +294,7 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
         f"{count} validators on {consortium.engine}: {quorum} must run, "
         f"and {compute_threshold(count)} must approve a proposal"
     )
-    yield f"{names[1]} is the standby, which runs the market if the office's node fails"
+    yield f"{names[1]} is the standby, which takes over the duties of the office's node if it fails"
     if consortium.witness:
         yield (
             f"{consortium.witness} is the witness, which confirms the readings before they are "

@@ -19,7 +19,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.apps.web.site import Part
 from gridpact.community.actions.signed_steps import open_signed_step, take_signed_step
 from gridpact.community.contracts.clauses import choose_clauses
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id, point_id
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.supply.types import OPEN_END, ContractStep, SupplyContract
 from gridpact.operations.view import StoreView
@@ -37,10 +37,11 @@ async def contracts(request: WebRequest, data: JSONBody[SignedRequest]) -> Contr
             reader.today,
             party.nonce if party else 0,
             choose_clauses(reader.office.settings),
-            sorted({point_id(row.point) for row in holdings if row.gives}),
-            sorted({point_id(row.point) for row in holdings if row.takes}),
+            sorted({ledger_point_id(reader.office, row.point) for row in holdings if row.gives}),
+            sorted({ledger_point_id(reader.office, row.point) for row in holdings if row.takes}),
             [_describe(reader, contract) for contract in reader.own],
             [_describe(reader, offer) for offer in reader.offers],
+            {point_id(row.point): ledger_point_id(reader.office, row.point) for row in holdings},
         )
 
     return await read_signed(request, CONTRACTS_PATH, data, build)

@@ -17,17 +17,16 @@ from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.settings.fields import Group, list_fields, read_values
 from gridpact.apps.web.office.settings.market_fields import read_terms, reject_terms
 from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, build_groups
-from gridpact.community.actions.founding import Founding, create_trading_community, preview_terms
+from gridpact.community.actions.founding import Founding, create_community, preview_terms
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.settings_file import edit_settings, parse_settings
-from gridpact.community.creation import create
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles, read_profile
 from gridpact.community.office import KEY
 from gridpact.community.settings import CONTRACTS, PROFILE_FILE, example
 from gridpact.community.trading.terms import KEYS as TERMS
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
-from gridpact.markets.sharing.rules import KEYS, SharingKey
+from gridpact.markets.sharing.rules import KEYS
 from gridpact.node.signer.keyfile import SigningKey, unlock
 
 OWN_PROFILE = "own_profile"
@@ -141,14 +140,8 @@ class Wizard:
 
         with TemporaryDirectory() as temporary:
             text, profile = self._write_settings(answers), self._write_profile(Path(temporary))
-            if answers["model"] == TRADING:
-                founding = _build_founding(answers)
-                create_trading_community(self.folder, text, founding, passphrase, finish, profile)
-            else:
-                key = (
-                    SharingKey.CONTRACTS if answers["model"] == CONTRACTS else KEYS[answers["key"]]
-                )
-                create(self.folder, text, key, passphrase, finish, profile)
+            founding = _build_founding(answers)
+            create_community(self.folder, text, founding, passphrase, finish, profile)
         for name in self.secrets:
             del self.values[name], self.values[f"{name}_again"]
         return results[0]
@@ -212,6 +205,10 @@ class Wizard:
 
 
 def _build_founding(answers: dict[str, Any]) -> Founding:
+    if answers["model"] == CONTRACTS:
+        return Founding(mechanism=CONTRACTS)
+    if answers["model"] != TRADING:
+        return Founding(key=KEYS[answers["key"]])
     return Founding(
         mechanism=answers["market"],
         first_day=answers["start"],

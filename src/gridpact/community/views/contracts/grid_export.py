@@ -12,7 +12,7 @@ from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.views.books.tables import Table
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import LAST_DATE
@@ -61,7 +61,7 @@ def tabulate_shares(office: Office, people: Sequence[Person]) -> Table:
     holdings: dict[tuple[str, str], list[Holding]] = defaultdict(list)
     for person in people:
         for holding in person.member.holdings:
-            holdings[person.id, point_id(holding.point)].append(holding)
+            holdings[person.id, ledger_point_id(office, holding.point)].append(holding)
     steps: dict[_Pair, Counter[date]] = defaultdict(Counter)
     for contract in list_contracts(office):
         seller, buyer = contract.seller, contract.buyer

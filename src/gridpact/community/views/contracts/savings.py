@@ -12,7 +12,7 @@ from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.types import PointEnergy
 from gridpact.ledger.supply.types import Signature
@@ -88,7 +88,7 @@ def estimate_saving(
     Raises:
         InputError: the tax profile has no VAT rate for a seller.
     """
-    member, point = buyer[0].id, point_id(buyer[1].point)
+    member, point = buyer[0].id, ledger_point_id(office, buyer[1].point)
     signature = Signature(member, today.isoformat(), offer.offered.transaction)
     accepted = replace(offer, accepted=signature, point=point)
     existing = [c for c in list_contracts(office) if (c.buyer, c.point) == (member, point)]

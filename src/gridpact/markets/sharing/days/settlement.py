@@ -191,7 +191,7 @@ def _has_implausible_price(
 ) -> bool:
     """Return whether the office of several validators charges far more than their terms allow."""
     terms = get_terms_on(claimed.draft, body.market, body.day)
-    if terms is None or not separates_duties(claimed.rules, claimed.draft):
+    if terms is None or not terms.has_trading or not separates_duties(claimed.rules, claimed.draft):
         return False
     # A market's members keep their suppliers. Only a day from before the market has grid prices.
     if get_prices(body).grid and not claimed.draft.entry(grid_prices_key(body.market, body.day)):

@@ -18,10 +18,9 @@ from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.legal import COOKIES
 from gridpact.community.actions.backups.schedule import Schedule, run_backup, save_schedule
-from gridpact.community.creation import create
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.invoicing.tax_profile import load_shipped_profiles
 from gridpact.community.settings import example
-from gridpact.markets.sharing.rules import SharingKey
 
 LINK = 'href="/office/launch"'
 LEGAL = "/office/launch/legal"
@@ -80,7 +79,7 @@ def test_the_offices_texts_are_public_and_stay_text(office):
 )
 def test_the_privacy_page_follows_the_country(tmp_path, country, present, absent):
     settings = example("Sonnfeld", "Europe/Vienna", "de", load_shipped_profiles()[country])
-    create(tmp_path / "c", settings, SharingKey.DYNAMIC, None)
+    create_community(tmp_path / "c", settings, Founding(), None)
     with clicking(tmp_path / "c") as office:
         page = office.get("/privacy")
     assert [word for word in (*present, *absent) if word in words_of(page)] == list(present)

@@ -7,12 +7,11 @@ from tests.support.community_folder import take, with_sender
 from tests.support.site_client import connect
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.community.creation import create
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.office import Office
 from gridpact.community.settings import example
 from gridpact.community.views.energy.day_table import BOUGHT, EXPORT, IMPORT, DayTable
 from gridpact.community.views.energy.public_sums import sum_public_rows
-from gridpact.markets.sharing.rules import SharingKey
 
 POINTS = [f"AT{number:031}" for number in range(10)]
 
@@ -46,7 +45,9 @@ def test_an_interval_hides_each_sum_over_few_members(consumers, producers, taken
 
 
 def open_community(folder, owners):
-    create(folder / "c", with_sender(example("S", "Europe/Vienna", "en")), SharingKey.DYNAMIC, None)
+    create_community(
+        folder / "c", with_sender(example("S", "Europe/Vienna", "en")), Founding(), None
+    )
     office = Office.open(folder / "c")
     rows = [
         f"{owner};{point};{'Verbrauch' if index < 5 else 'Erzeugung'}"

@@ -16,8 +16,8 @@ from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.governance.test_fees import prepare as prepare_consortium
 
 from gridpact import Community
+from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.timeline import SetFirstDay
-from gridpact.community.creation import create
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
 from gridpact.community.ledger_days import settled_day, settled_grid_prices, settled_windows
@@ -26,7 +26,6 @@ from gridpact.community.settings import CONTRACTS, Settings, example
 from gridpact.community.trading.terms import KEYS, format_terms
 from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.community.views.timeline_questions import list_open_differences
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import new_key
 
 PATH, DECEMBER, JANUARY = "/office/settings", date(2026, 12, 1), date(2027, 1, 1)
@@ -82,11 +81,11 @@ def test_every_setting_has_a_labelled_field(office, trading, tmp_path):
         names[""] |= list_labelled(market, "")
         assert list_labelled(market, "/market") >= set(KEYS)
     text = example("Rosa", "Europe/Berlin", "de", get_shipped_profile("DE"), market=CONTRACTS)
-    create(tmp_path / "organiser", text, SharingKey.CONTRACTS, None)
+    create_community(tmp_path / "organiser", text, Founding(mechanism="contracts"), None)
     with clicking(tmp_path / "organiser") as organiser:
         names["contracts"] = list_labelled(organiser, "/prices")
     text = example("Seetal", "Europe/Zurich", "de", get_shipped_profile("CH"))
-    create(tmp_path / "swiss", text, SharingKey.DYNAMIC, None)
+    create_community(tmp_path / "swiss", text, Founding(), None)
     with clicking(tmp_path / "swiss") as swiss:
         names["sender"] |= list_labelled(swiss, "/sender")
     # The server calls the address `parent`, so no page may set it.

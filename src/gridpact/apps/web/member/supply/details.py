@@ -207,7 +207,9 @@ def _render_page(request: WebRequest, contract_id: str, form: Form) -> Response[
         obstacle=find_obstacle(context, reader),
         earliest=earliest,
         to_date=date.fromisoformat,
-        point=find_holding(reader.person, terms.plant if row.is_seller else contract.point),
+        point=find_holding(
+            reader.office, reader.person, terms.plant if row.is_seller else contract.point
+        ),
         steps=steps,
         coming_prices=[
             (text, None if row.is_seller else describe_right_to_leave(contract, step))

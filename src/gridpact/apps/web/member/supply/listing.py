@@ -15,7 +15,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.contracts.listing import check_vat_status, has_price
 from gridpact.community.contracts.supplier_duties import list_duty_warnings
 from gridpact.community.member_types import Holding
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.views.contracts.savings import Estimate, estimate_saving
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
@@ -64,7 +64,12 @@ def list_free_shares(reader: ContractReader) -> list[tuple[Holding, int]]:
     sold = [contract for contract in reader.own if contract.seller == reader.person.id]
     tomorrow = (reader.today + timedelta(days=1)).isoformat()
     return [
-        (plant, compute_free_share_ppm(sold, point_id(plant.point), tomorrow, OPEN_END))
+        (
+            plant,
+            compute_free_share_ppm(
+                sold, ledger_point_id(reader.office, plant.point), tomorrow, OPEN_END
+            ),
+        )
         for plant in reader.list_plants()
     ]
 

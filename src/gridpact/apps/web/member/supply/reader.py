@@ -12,7 +12,7 @@ from gridpact.community.contracts.notices import describe_step, format_share, li
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.member_types import Holding, Person
 from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import point_id
+from gridpact.community.membership.terms import ledger_point_id
 from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import InputError
@@ -91,7 +91,11 @@ class ContractReader:
         # An offer outlives its seller's membership, but could then supply nothing.
         seller = self.people.get(offer.seller)
         plants = seller.member.holdings if seller else ()
-        ends = [row.last_day for row in plants if point_id(row.point) == offer.terms.plant]
+        ends = [
+            row.last_day
+            for row in plants
+            if ledger_point_id(self.office, row.point) == offer.terms.plant
+        ]
         last_day = min(last_day, max(ends, default=date.min))
         points = {
             row.point: row

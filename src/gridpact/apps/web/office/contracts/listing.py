@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
@@ -18,7 +19,10 @@ from gridpact.community.contracts.listing import (
     list_seller_warnings,
 )
 from gridpact.community.contracts.pdf import render_contract
+from gridpact.community.contracts.records import find_holding
 from gridpact.community.contracts.supplier_duties import describe_organiser_duties
+from gridpact.community.membership.terms import point_id
+from gridpact.community.office import Office
 from gridpact.community.views.books.tables import write_csv, write_workbook
 from gridpact.community.views.contracts.grid_export import tabulate_shares
 from gridpact.community.views.snapshot import Snapshot
@@ -62,7 +66,8 @@ def show_contracts(request: WebRequest) -> Response[Any]:
     if member is not None:
         rows = [row for row in rows if member.id in (row.contract.seller, row.contract.buyer)]
     state = given["state"] if given.get("state") in STATES else ""
-    matches = select_page(request, rows, _describe).matches
+    describe = partial(_describe, snapshot.office)
+    matches = select_page(request, rows, describe).matches
 
     def link(key: str) -> str:
         query = {"q": given.get("q"), "member": member and member.id, "state": key}
@@ -81,15 +86,18 @@ def show_contracts(request: WebRequest) -> Response[Any]:
         states=STATES,
         tabs=tabs,
         current=link(state),
-        page=select_page(request, [row for row in rows if state in ("", row.state)], _describe),
+        page=select_page(request, [row for row in rows if state in ("", row.state)], describe),
         warnings=list(list_seller_warnings(snapshot.office, rows)),
         duties=describe_organiser_duties(snapshot.office.settings),
     )
 
 
-def _describe(row: ContractRow) -> str:
+def _describe(office: Office, row: ContractRow) -> str:
     record = row.contract
-    return " ".join((record.id, record.terms.plant, record.point, *row.names.values()))
+    plant = find_holding(office, row.seller, record.terms.plant)
+    point = row.buyer and find_holding(office, row.buyer, record.point)
+    numbers = (point_id(holding.point) for holding in (plant, point) if holding)
+    return " ".join((record.id, *numbers, *row.names.values()))
 
 
 @get("/contracts/shares.xlsx", sync_to_thread=True)
