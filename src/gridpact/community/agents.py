@@ -32,6 +32,7 @@ from gridpact.ledger.rules.standing_instructions import (
     instructions_key,
 )
 from gridpact.ledger.rules.suspension import is_suspended
+from gridpact.ledger.rules.terms import only_shares
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind
 from gridpact.node.client.submitter import Author, TransactionRequest
@@ -75,7 +76,7 @@ class _OfficeAgents:
         """The agents, keyed by member and public key, so that they keep their state on reloads."""
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
-        names = view.list_names(metering_key(""))
+        names = [] if only_shares(view, MARKET) else view.list_names(metering_key(""))
         suspended = {name for name in view.list_names("suspension/") if is_suspended(view, name)}
         public_keys = {
             name: party.public_key

@@ -71,7 +71,7 @@ def open_site(
     name, currency = office.settings.name, office.settings.currency
     devices = Devices(path / DEVICES, name, office.genesis_hash, read_wall_clock_s, currency)
     community = Community(records, Jobs(records, key), devices, mail_password)
-    source = LedgerSource(path, name) if office.settings.is_trading else None
+    source = LedgerSource(path, name) if office.genesis.terms else None
     folder = MarketFolder(path, source, community, is_demo=is_demo)
     # Invoices may have a language that the pages lack.
     language = language_for(office.settings.language, "en")

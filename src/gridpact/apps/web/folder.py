@@ -32,7 +32,7 @@ class MarketFolder:
 
     path: Path
     node: LedgerSource | None = None
-    """Connection to the ledger's node; None in a simulation or an energy-sharing community."""
+    """Connection to the ledger's node; None in a simulation or if no node runs the ledger."""
     community: Community | None = None
     """The office's records; None if the folder has no office."""
     simulation: SimulationSource | None = None
@@ -55,7 +55,9 @@ class MarketFolder:
     @property
     def has_market(self) -> bool:
         """Whether a market runs on the ledger, as opposed to an office that shares by a key."""
-        return self.node is not None or self.simulation is not None
+        if self.node is None:
+            return self.simulation is not None
+        return all(terms.has_trading for terms in self.node.genesis.terms)
 
     @cached_property
     def has_validators(self) -> bool:

@@ -27,6 +27,12 @@ from gridpact.community.periods.documents import (
 )
 from gridpact.community.periods.issue_log import Numbering, name_bill
 from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.periods.provenance import (
+    add_claim,
+    list_billed_days,
+    rate_days,
+    read_entries,
+)
 from gridpact.community.periods.series import Series
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
@@ -78,6 +84,8 @@ def draft_seller_bills(
     keys = [bill_key(buyer, name_bill(period, seller)) for seller, buyer in pairs]
     invoices = SellerInvoices(rows, period, issue_date)
     get_numbering = cache(partial(Numbering, office, issue_date))
+    entries = read_entries(office, [period])
+    sources = [msgspec.json.encode(office.cache.prove(store, [key])[0]) for key in entries]
     problems: list[Problem] = []
     for (seller, buyer), proof in zip(pairs, office.cache.prove(store, keys), strict=True):
         if seller not in people:  # Nobody can invoice in the name of an erased member.
@@ -88,6 +96,13 @@ def draft_seller_bills(
         except InputError as error:
             problems += error.problems
             continue
+        name = name_bill(period, seller)
+        if entries:
+            bills = {name: index.read_all(buyer, name)}
+            drafts = [
+                add_claim(office, draft, rate_days(list_billed_days(draft, bills), entries, name))
+                for draft in drafts
+            ]
         numbering = get_numbering(seller)
         sequence, documents = numbering.next_sequence, []
         for draft in drafts:
@@ -95,8 +110,8 @@ def draft_seller_bills(
             documents.append(
                 replace(draft, number=number, reference=make_reference(number), check_code=code)
             )
-        name = name_bill(period, seller)
-        yield ClosedBill(buyer, sequence, documents, msgspec.json.encode(proof), name)
+        encoded = msgspec.json.encode(proof)
+        yield ClosedBill(buyer, sequence, documents, encoded, name, source_proofs=sources)
     if problems:
         raise InputError(problems)
 
@@ -168,7 +183,7 @@ class SellerInvoices:
             draft,
             seller=self._name_seller(seller, draft.lines),
             organiser=draft.seller,
-            readings=ReadingsClaim(),  # An organiser's market has no validators to confirm them.
+            readings=ReadingsClaim(),  # The caller adds what a witness has confirmed.
             through_organiser=through_organiser or msgspec.UNSET,
             account_holder=(not is_gift and seller.member.account_holder) or msgspec.UNSET,
             mandate=draft.mandate if through_organiser else None,

@@ -31,6 +31,7 @@ from gridpact.ledger.accounts.key_suspension import SUSPENSION_SINCE, SuspendKey
 from gridpact.ledger.accounts.member_keys import (
     RequestKey,
     is_delay_halted,
+    is_key_guarded,
     key_requests,
     may_replace_key,
 )
@@ -99,8 +100,9 @@ def is_key_suspended(office: Office, person: Person) -> bool:
 
 
 def needs_key_approval(office: Office, person: Person) -> bool:
-    """Return whether a suspension leaves only a validator's approval to replace an own key."""
-    return is_delay_halted(office.genesis, office.view, person.id)
+    """Return whether only a validator's approval, and no delay, can replace an own key."""
+    is_guarded = is_key_guarded(office.genesis, office.view, person.id, MARKET)
+    return is_guarded or is_delay_halted(office.genesis, office.view, person.id)
 
 
 def read_ledger_key(office: Office, person: Person) -> str:
@@ -188,14 +190,16 @@ def _plan_replacement(office: Office, person: Person, *, renew: bool) -> Iterato
     view, change = office.view, plan_key_change(person)
     body = cast("SetMemberKey", change.body)
     metering = view.get(metering_key(person.id), Metering)
-    if not (metering and metering.meters) or may_replace_key(office.genesis, view, OFFICE, body):
+    is_guarded = is_key_guarded(office.genesis, view, person.id, MARKET)
+    is_protected = is_guarded or (metering and metering.meters)
+    if not is_protected or may_replace_key(office.genesis, view, OFFICE, body):
         yield change
         return
     current = cast("Party", view.party(person.id)).public_key
     # A request from before the first gate has no time, so its delay has not begun.
     if not any(
         request.public_key == body.public_key
-        and request.closed_s
+        and (request.closed_s or is_guarded)
         and (request.old_key == current or not renew)
         for request in key_requests(view, person.id, MARKET)
     ):

@@ -69,8 +69,6 @@ class Mode(ABC):
     correction_note: ClassVar[Message] = Message(
         "Correction: readings or prices of those days were changed later."
     )
-    imported_state: ClassVar[str] = "settled"
-    """The word for a day whose readings are all imported."""
     has_voted_term: ClassVar[bool] = False
     """Whether the time for corrections runs from a day's delivery, and not from its invoice."""
     has_devices_on_ledger: ClassVar[bool] = False
@@ -91,6 +89,11 @@ class Mode(ABC):
     def list_overdue_work(self, people: Sequence[Person]) -> list[OverdueWork]:
         """Return the work that a market's parties have failed to do in time."""
         return []
+
+    @property
+    def imported_state(self) -> str:
+        """The word for a day whose readings are all imported."""
+        return "complete" if self.office.witness else "settled"
 
     def bills_files(self, day: date) -> bool:
         """Return whether a day's imported readings are billed, and not those of devices."""

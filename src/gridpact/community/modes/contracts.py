@@ -69,7 +69,8 @@ class Contracts(Sharing):
         return False  # Neighbours consume the energy, and only a reseller may owe the VAT.
 
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
-        return describe_contracts(self.office, people, today)
+        yield from describe_contracts(self.office, people, today)
+        yield from super().describe_status(people, today)
 
     def complete_entry(self, entry: TableEntry) -> TableEntry:
         return add_seller_details(entry)

@@ -1,4 +1,4 @@
-"""The state of a community's market, and the work that is overdue in it."""
+"""The state of a community's market and node, and the work that is overdue."""
 
 from __future__ import annotations
 
@@ -38,18 +38,19 @@ if TYPE_CHECKING:
 
 def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
     """Yield lines on the market's clock, its unfinished days, its node, votes and overdue work."""
-
-    def format_time(time_s: int) -> str:
-        return f"{datetime.fromtimestamp(time_s, office.settings.zone):%Y-%m-%d %H:%M}"
-
     kind = "rehearsal" if office.is_rehearsal else "market"
-    yield f"{office.market.mechanism} {kind}; its time is {format_time(office.now_s())}"
+    yield f"{office.market.mechanism} {kind}; its time is {_format_time(office, office.now_s())}"
     schedule = office.value(schedule_key(MARKET), Schedule)
     if schedule is None or not schedule.last_day:
         yield f"first trading day: {office.terms.terms[0].first_day}"
     elif schedule.days:
         first, last = schedule.days[0].day, schedule.days[-1].day
         yield f"not final yet: {first}" + (f" to {last}" if last != first else "")
+    yield from describe_node(office, people)
+
+
+def describe_node(office: Office, people: Sequence[Person]) -> Iterator[str]:
+    """Yield lines on the ledger's node, its witness, votes and overdue work."""
     if not is_listening(rpc_socket_path(office.folder)):
         command = node_command(office.folder, office.genesis)
         if is_stepped(office.genesis):
@@ -69,8 +70,12 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
         )
     yield from _describe_requests(office, people)
     for what, since_s, responsible in list_overdue_work(office, people):
-        since = f" since {format_time(since_s)}" if since_s else ""
+        since = f" since {_format_time(office, since_s)}" if since_s else ""
         yield f"! overdue{since}: {what}; responsible: {responsible}"
+
+
+def _format_time(office: Office, time_s: int) -> str:
+    return f"{datetime.fromtimestamp(time_s, office.settings.zone):%Y-%m-%d %H:%M}"
 
 
 def _describe_oversight(office: Office) -> Iterator[str]:

@@ -7,6 +7,7 @@ from datetime import date, timedelta
 
 from gridpact.community.member_types import Member, Person
 from gridpact.community.modes.base import Mode
+from gridpact.community.modes.market_status import describe_node
 from gridpact.community.readings.operator_report import Difference, differences
 from gridpact.community.readings.series import Readings, rules_for
 from gridpact.community.tariffs.prices import cents_text
@@ -15,7 +16,7 @@ from gridpact.core.units import PERMILLE, floor_divide
 
 
 class Sharing(Mode):
-    """The office settles each day as soon as its readings are complete."""
+    """The office settles each day as soon as its readings are complete and any witness agrees."""
 
     name = "sharing"
     setting_keys = frozenset(
@@ -23,7 +24,7 @@ class Sharing(Mode):
     )
 
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
-        return ()
+        return describe_node(self.office, people) if self.office.has_partners else ()
 
     def compare_allocation(self, readings: Readings, members: Sequence[Member]) -> list[Difference]:
         zone = self.office.settings.zone

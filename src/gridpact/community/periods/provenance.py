@@ -34,9 +34,14 @@ def is_provenance_proof(proof: bytes) -> bool:
     return state is not None and parse_namespace(state.key) == PROVENANCE
 
 
+def _locate_entry(bill_name: str) -> str:
+    """Return the key of a bill's provenance. The bills of all sellers share that of the period."""
+    return provenance_key(bill_name.partition(".from-")[0])
+
+
 def read_entries(office: Office, names: Iterable[str]) -> dict[str, Provenance]:
     """Return the provenance entries that the ledger has for bills of these names, by their keys."""
-    keys = map(provenance_key, names)
+    keys = map(_locate_entry, names)
     return {key: entry for key in keys if (entry := office.value(key, Provenance)) is not None}
 
 
@@ -51,8 +56,8 @@ def rate_days(
         own_name: the document's own bill, all of whose recorded days count if nothing is billed.
     """
     recorded = {(key, item.day): item for key, entry in entries.items() for item in entry.days}
-    wanted = {(provenance_key(name), day.isoformat()) for name, day in billed}
-    wanted = wanted or {pair for pair in recorded if pair[0] == provenance_key(own_name)}
+    wanted = {(_locate_entry(name), day.isoformat()) for name, day in billed}
+    wanted = wanted or {pair for pair in recorded if pair[0] == _locate_entry(own_name)}
     return merge_days(
         recorded.get(pair) or DayProvenance(pair[1], [], []) for pair in sorted(wanted)
     )

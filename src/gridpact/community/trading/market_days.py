@@ -16,7 +16,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
 from gridpact.community.readings.gaps import spans_of
-from gridpact.community.readings.settlement import plan_settlement
+from gridpact.community.readings.settlement import plan_settlement, repriced_days
 from gridpact.community.readings.staleness import find_stale_days, simulate
 from gridpact.community.witness_rules import get_billed_day
 from gridpact.core.model import BillLine, Phase, Verdict
@@ -53,9 +53,8 @@ def list_deferred_days(office: Office) -> list[date]:
         return []
     days = {day for day in unsettled_days(office) if office.is_shared(day)}
     days.difference_update(office.open_days())
-    return sorted(
-        days - plan_settlement(office, read_people(office.folder), days, {}).waiting.keys()
-    )
+    tasks = plan_settlement(office, read_people(office.folder), days, {}).tasks
+    return [date.fromisoformat(day) for task in tasks if (day := get_billed_day(task.body))]
 
 
 def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]:
@@ -112,8 +111,8 @@ def _plan_traded_days(
 
 
 def plan_deferred_days(office: Office, pending: Sequence[Task] = ()) -> list[Task]:
-    """Plan the settlements that the witness has delayed beyond the change that caused them."""
-    if pending or not office.witness:
+    """Plan the settlements that have waited for the witness, or for a vote on their prices."""
+    if pending or not (office.witness or (office.has_partners and repriced_days(office))):
         return []
     # A settlement knows only the ledger's closed periods, so it waits for an interrupted close.
     with read_database(office.folder) as db:

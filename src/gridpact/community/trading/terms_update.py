@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from gridpact.community.trading.terms import change_terms, format_terms
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
-from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, terms_key
+from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, only_shares, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.operations.view import LedgerView
 
@@ -21,8 +21,20 @@ if TYPE_CHECKING:
     from gridpact.ledger.rules.genesis import Market
 
 
+def require_market(view: LedgerView) -> None:
+    """Raise InputError on the ledger of a community whose members do not trade."""
+    if only_shares(view, view.genesis.markets[0].market):
+        text = "this community has no market; see `gridpact validator proposal new --help`"
+        raise InputError([Problem("terms", text)])
+
+
 def find_changeable_day(view: LedgerView, market: Market) -> date:
-    """Return the first day whose terms can still change, because nobody has traded under them."""
+    """Return the first day whose terms can still change, because nobody has traded under them.
+
+    Raises:
+        InputError: members do not trade.
+    """
+    require_market(view)
     schedule = view.get(schedule_key(market.market), Schedule)
     if schedule is None or not schedule.last_day:
         return date.fromisoformat(_get_history(view, market).terms[0].first_day)

@@ -21,7 +21,7 @@ from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_versio
 from gridpact.ledger.rules.keys import CLOCK, metering_key, party_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.suspension import is_suspended
-from gridpact.ledger.rules.terms import StateReader, get_terms
+from gridpact.ledger.rules.terms import StateReader, get_terms, only_shares
 
 ANY_MARKET_SINCE = 6
 """First version of the rules that replaces keys in every market, and those of trading members."""
@@ -133,6 +133,17 @@ def may_replace_key(genesis: Genesis, state: StateReader, sender: str, body: Set
     )
 
 
+def is_key_guarded(genesis: Genesis, state: StateReader, member: str, market: str) -> bool:
+    """Return whether a partner must approve the replacement of an own key that never traded.
+
+    Such a key signs supply contracts and ballots, and there is no market whose time could pass.
+    """
+    stored = state.get(member_key_key(member, market), MemberKey)
+    if stored is None or not stored.own or not only_shares(state, market):
+        return False
+    return len(get_seats(genesis, state).active) > 1
+
+
 def is_delay_halted(genesis: Genesis, state: StateReader, member: str) -> bool:
     """Return whether a suspension keeps the delay for a member's own key from running.
 
@@ -170,9 +181,10 @@ def apply_member_key(claimed: DeferredContext, body: SetMemberKey, _: None) -> V
     # Orders and contracts need a meter, so the key of a member without one cannot have traded.
     meters = draft.require(metering_key(member), Metering).meters
     if any_market:
-        is_allowed = all(meter.since_phase == draft.phase for meter in meters) or may_replace_key(
-            claimed.rules.genesis, draft, claimed.sender, body
-        )
+        genesis = claimed.rules.genesis
+        has_traded = any(meter.since_phase != draft.phase for meter in meters)
+        is_protected = has_traded or is_key_guarded(genesis, draft, member, body.market)
+        is_allowed = not is_protected or may_replace_key(genesis, draft, claimed.sender, body)
     else:
         is_allowed = not meters
     if not is_allowed or draft.require(party_key(member), Party).roles != Role.MEMBER:

@@ -184,6 +184,8 @@ class Application(Executor):
         """Whether block times are market time, as with a timetable, governance or anchors."""
         keys = self.state.entries.keys()
         is_always_timed = self.genesis.rehearsal is not None or is_parent_chain(self.genesis)
+        # The limits on an office need a checked time, also if there is no timetable.
+        is_always_timed |= any(not terms.has_trading for terms in self.genesis.terms)
         return is_always_timed or not keys.isdisjoint(self._timing_keys)
 
     @property

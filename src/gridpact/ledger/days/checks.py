@@ -14,7 +14,7 @@ import msgspec
 
 from gridpact.core.codec import Name, Wire, sha256
 from gridpact.ledger.days.day_files import DayFile, read_day_file
-from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.rules.terms import StateReader, only_shares
 
 CHECK = "check"
 
@@ -118,6 +118,9 @@ def check_key(owner: str, market: str, day: str) -> str:
 def read_check(state: StateReader, market: str, member: str, day: str) -> CheckedMember:
     """Return a member's readings of a day with their check."""
     file = read_day_file(state, market, member, day)
+    if file is not None and file.missing and only_shares(state, market):
+        # No node estimates such a point. Either it has no contract, or the day cannot be settled.
+        file = DayFile(file.version, file.points, [])
     if file is not None and not (file.points or file.missing):
         file = None
     content = None if file is None else (file.points, file.missing)

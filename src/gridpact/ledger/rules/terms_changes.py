@@ -125,6 +125,8 @@ def validate_start(draft: StateReader, market: Market, terms: MarketTerms) -> Ve
     if history is None:
         # Slots from before the terms would be billed under them and be missing from the schedule.
         return Verdict.ACCEPTED if calendar is None else Verdict.TERMS_TOO_LATE
+    if not history.terms[0].has_trading:  # Trading begins only on a successor.
+        return Verdict.TERMS_WRONG
     if (terms.timetable is None) != (schedule is None) or any(
         (other.start_s < terms.start_s) != (other.first_day < terms.first_day)
         for other in history.terms

@@ -154,7 +154,7 @@ def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -
     if needs_key_approval(office, person):
         moment = "Once a partner validator has approved it"
     typer.echo(
-        f"{person.member.name} trades with a key of their own, which stays {state} for now.\n"
+        f"{person.member.name} signs with a key of their own, which stays {state} for now.\n"
         f"The ledger has announced the new key, {person.public_key}.\n"
         f"{moment}, put it in force with: {command_line('members', folder, 'FILE')}"
     )

@@ -80,7 +80,8 @@ def _print_state(snapshot: Snapshot) -> None:
         typer.echo(line)
     if exposure := find_exposure(office.view):
         typer.echo(f"! {exposure.describe(folder)}")
-    if settled := [*days, *get_mode(office).list_unbilled_days()]:
+    traded = (day for day in get_mode(office).list_unbilled_days() if not office.is_shared(day))
+    if settled := [*days, *traded]:
         # A period that only the ledger has is reported above, and has no documents here.
         periods = counted(len(office.issued_periods() & read_closed_bills(office).keys()), "period")
         typer.echo(f"last settled day: {max(settled)}; documents of {periods}")

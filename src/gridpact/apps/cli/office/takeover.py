@@ -94,7 +94,7 @@ def takeover(
     for finding in findings:
         typer.echo(f"! {finding}")
     typer.echo("Restart the node with this key's passphrase, unless GRIDPACT_PASSPHRASE gives it")
-    typer.echo("that one already. Until then, the members' agents do not trade.")
+    typer.echo("that one already. Until then, it can sign nothing for the office or its members.")
     typer.echo("With the Debian package: gridpact server add NAME --url URL --store-passphrase")
     typer.echo("If a lost validator still has a seat, replace it. `gridpact validator doctor`")
     typer.echo("shows whether a standby or a deputy is missing; see `gridpact manual office-loss`.")

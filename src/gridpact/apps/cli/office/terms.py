@@ -107,6 +107,7 @@ def _print_terms(history: Sequence[MarketTerms]) -> None:
 
 
 def _read_validator_terms(folder: Path) -> Sequence[MarketTerms]:
+    from gridpact.community.trading.terms_update import require_market
     from gridpact.ledger.rules.terms import TermsHistory, terms_key
     from gridpact.node.candidacy import require_started
     from gridpact.node.membership.layout import LEDGER
@@ -114,5 +115,6 @@ def _read_validator_terms(folder: Path) -> Sequence[MarketTerms]:
 
     require_started(folder)
     with read_ledger(folder / LEDGER) as view:
+        require_market(view)
         history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
         return view.genesis.terms if history is None else history.terms

@@ -18,7 +18,8 @@ from gridpact.apps.web.site import Part
 def build_api_parts(folder: MarketFolder) -> list[Part]:
     """Return the API's routes and their description."""
     parts = [API_PAGES, HOUSEHOLD_API]
-    if (node := folder.node) is not None:
+    # Only the office can check the date of a contract's step, so its partners accept none.
+    if (node := folder.node) is not None and folder.has_market:
         ledger = ledger_api(node.describe, lambda: node.engine, partial(redact, folder))
         parts += [ledger, member_api(), DEVICE_API]
     elif (simulation := folder.simulation) is not None:

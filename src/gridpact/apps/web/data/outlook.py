@@ -34,7 +34,7 @@ def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: st
     """Return a member's outlook at a market time, which is given in the members' time zone."""
     now_s, localize = int(now.timestamp()), partial(datetime.fromtimestamp, tz=now.tzinfo)
     schedule = limits = modes = None
-    if folder.node is not None:
+    if folder.node is not None and folder.has_market:
         with folder.read_ledger() as view:
             market = view.genesis.markets[0]
             if has_schedule(market.mechanism):

@@ -146,7 +146,8 @@ class MarketReader:
         folder, now_s, homes = self._folder, int(now.timestamp()), self._list_homes()
         with folder.read_ledger() as view:
             market = view.genesis.markets[0]
-            terms, slots = get_terms(view, market.market, now_s), read_slot_states(view, now_s)
+            terms = get_terms(view, market.market, now_s) if folder.has_market else None
+            slots = read_slot_states(view, now_s)
             congestion = read_congestion(view, now)
         carbon, zone = market.carbon, now.tzinfo or UTC
         if carbon is None and folder.community is not None:

@@ -73,7 +73,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         ]
     else:
         handlers += [contracts.show_contracts, contracts.save_instructions]
-    if folder.node is not None:
+    if folder.node is not None and folder.has_market:
         handlers += [certificates.show_certificates, certificates.save_certificate_instructions]
         handlers += [certificates.download_certificate_statement]
         handlers += [allowances.show_allowances, allowances.save_allowance_prices]
@@ -81,7 +81,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
         handlers += [statements.show_statements, statements.download_own_statement]
         handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
-        if folder.has_market:
+        if folder.node is not None:
             handlers += [vote.show_vote, vote.save_vote]
         handlers.append(show_own_standing)
         handlers.append(investment.show_investment)

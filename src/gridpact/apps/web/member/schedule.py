@@ -30,7 +30,7 @@ from gridpact.operations.agents.contract import find_instructions, has_schedule,
 
 def offers_schedule(context: RequestContext) -> bool:
     """Return whether the market schedules its members' batteries, loads or generators."""
-    node = context.folder.node
+    node = context.folder.node if context.folder.has_market else None
     return node is not None and has_schedule(node.genesis.markets[0].mechanism)
 
 

@@ -94,6 +94,7 @@ def _draft(
             drafts = documents_of(
                 office, people[member], period, invoiced + moved, issue_date, rows, cancelled
             )
+        if bill.source_proofs or not seller:
             drafts = [
                 claim_for_replacement(office, index, bill, draft, invoiced + moved)
                 for draft in drafts

@@ -45,6 +45,13 @@ def list_deliveries(
     ]
 
 
+def list_points(deliveries: Iterable[Delivery]) -> set[str]:
+    """Return the plants and the buyers' metering points, whose readings the deliveries need."""
+    return {
+        name for contract, _, _ in deliveries for name in (contract.terms.plant, contract.point)
+    }
+
+
 def allocate_deliveries(
     deliveries: Sequence[Delivery], readings: Mapping[str, PointEnergy], *, stated: bool
 ) -> list[list[int]]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import msgspec
 
@@ -40,6 +40,7 @@ from gridpact.ledger.supply.types import Supplies, supply_key
 from gridpact.markets.sharing.days.contracts import (
     Delivery,
     list_deliveries,
+    list_points,
     price_deliveries,
 )
 from gridpact.markets.sharing.days.participation import get_sharing_key, shares_by_key, terms_of
@@ -49,6 +50,8 @@ from gridpact.markets.sharing.rules import has_supply_contracts
 
 BALANCED_DAYS_SINCE = 6
 """First rules version that rejects a day whose energy does not balance."""
+DERIVED_SPLIT_SINCE = 9
+"""First rules version in which the readings, and not a consortium's office, choose the split."""
 RETAIL_FACTOR, PRICE_ALLOWED_MICRO = 2, 500_000
 """With several validators, a shared kWh costs at most twice the retail price, or else 0.50."""
 
@@ -107,7 +110,7 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
 
     Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if the day does not exist or
     metering points report different numbers of intervals, DAY_UNBALANCED, PRICE_OUT_OF_BAND,
-    READINGS_UNCONFIRMED, BILL_ISSUED, OVERFLOW.
+    NOT_DERIVED, READINGS_UNCONFIRMED, BILL_ISSUED, OVERFLOW.
     """
     if not is_date(body.day):  # checked only here, because stored receipts say ACCEPTED
         return Verdict.RANGE_WRONG
@@ -128,9 +131,8 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
     split = split_day(terms, body.day, readings, stated=bool(body.stated), deliveries=deliveries)
     if isinstance(split, Verdict):
         return split
-    must_balance = rules_version(claimed.rules, draft) >= BALANCED_DAYS_SINCE
-    if must_balance and not _is_balanced(draft, body, energies, split):
-        return Verdict.DAY_UNBALANCED
+    if (verdict := _check_split(claimed, body, energies, split, deliveries)) != Verdict.ACCEPTED:
+        return verdict
     before = read_by_member(draft, "member-day", body.market, body.day, MemberDay)
     after, at_s = {}, midnight_s(body.day)
     percents = {p.meter: p.percent for p in terms.participations if p.since_s <= at_s < p.until_s}
@@ -240,6 +242,29 @@ def _post_lines(draft: Draft, body: SettleDay, changes: Mapping[str, list[BillLi
                 postings.book_difference(owner, [], lines)
             postings.close()
     return Verdict.ACCEPTED
+
+
+def _check_split(
+    claimed: DeferredContext,
+    body: SettleDay,
+    energies: Mapping[str, DayEnergy],
+    split: Split,
+    deliveries: Sequence[Delivery] | None,
+) -> Verdict:
+    """Rejections: DAY_UNBALANCED; with several validators, READINGS_MISSING and NOT_DERIVED."""
+    version = rules_version(claimed.rules, claimed.draft)
+    if version >= BALANCED_DAYS_SINCE and not _is_balanced(claimed.draft, body, energies, split):
+        return Verdict.DAY_UNBALANCED
+    if version < DERIVED_SPLIT_SINCE or not separates_duties(claimed.rules, claimed.draft):
+        return Verdict.ACCEPTED
+    names = set(split.points) if deliveries is None else list_points(deliveries)
+    billed = [item for energy in energies.values() for item in energy.points if item.point in names]
+    # The witness does not see a point without registers, which would count as zero.
+    if not all(item.taken_wh or item.given_wh for item in billed):
+        return Verdict.READINGS_MISSING
+    # The office could otherwise ignore a confirmed allocation, or bill an absent one as zero.
+    is_stated = all(item.allocated_wh or item.sold_wh for item in billed)
+    return Verdict.NOT_DERIVED if billed and is_stated != bool(body.stated) else Verdict.ACCEPTED
 
 
 def _is_balanced(

@@ -18,6 +18,7 @@ from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.days.contracts import (
     Delivery,
     allocate_deliveries,
+    list_points,
 )
 from gridpact.markets.sharing.rules import SharingRules
 
@@ -93,9 +94,7 @@ def split_contracts(
 
     Only metering points with a contract need readings.
     """
-    needed = {
-        name for item in deliveries for name in (item.contract.terms.plant, item.contract.point)
-    }
+    needed = list_points(deliveries)
     known = [
         term for term in rules.participations if term.meter in readings or term.meter in needed
     ]

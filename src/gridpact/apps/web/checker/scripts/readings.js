@@ -12,6 +12,8 @@ const NOTE =
 const UNCONFIRMED = 0, RELEASED = 1, CONFIRMED = 2;
 const NOBODY = { witnesses: [], releasers: [] };
 
+// The bills of all sellers share the entry of their period.
+const keyOf = (bill) => PROVENANCE + bill.split(".from-")[0];
 const rankOf = ({ witnesses, releasers }) =>
   (releasers.length ? RELEASED : witnesses.length ? CONFIRMED : UNCONFIRMED);
 
@@ -29,10 +31,10 @@ export function provenanceOf({ key, value }) {
  * @param {string} own the document's own bill, all of whose recorded days count if nothing is billed
  */
 export function rateDays(billed, entries, own) {
-  const recorded = [...entries.get(PROVENANCE + own)?.keys() ?? []].map((day) => [own, day]);
+  const recorded = [...entries.get(keyOf(own))?.keys() ?? []].map((day) => [own, day]);
   const days = new Map();
   for (const [name, day] of [...(billed.length ? billed : recorded)].sort()) {
-    const item = entries.get(PROVENANCE + name)?.get(day) ?? NOBODY;
+    const item = entries.get(keyOf(name))?.get(day) ?? NOBODY;
     if (!days.has(day) || rankOf(item) < rankOf(days.get(day))) days.set(day, item);
   }
   const select = (rank) => [...days.values()].filter((item) => rankOf(item) === rank);

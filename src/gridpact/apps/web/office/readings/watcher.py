@@ -19,12 +19,13 @@ from gridpact.community.demo_guard import is_demo
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.mailbox.state import read_state
 from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import MARKET
 from gridpact.community.readings.formats import list_format_files
 from gridpact.community.readings.inbox import is_complete, list_held, scan_inbox
-from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days
 from gridpact.community.witness_rules import find_keyless_witness
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
+from gridpact.ledger.oversight.pending import list_pending_days
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -47,7 +48,8 @@ def _has_ledger_work(office: Office) -> bool:
     days = set(get_mode(office).list_unbilled_days())
     if office.witness:  # A correction is billed later than it is imported.
         days |= unsettled_days(office).intersection(office.open_days())
-        days -= {date.fromisoformat(item.day) for item in list_unconfirmed_days(office)}
+        pending = list_pending_days(office.view, MARKET, map(str, days)) if days else []
+        days -= {date.fromisoformat(item.day) for item in pending}
     return bool(days or find_keyless_witness(office.view))
 
 
