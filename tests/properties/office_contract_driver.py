@@ -13,7 +13,6 @@ from tests.properties.office_driver import Sequence, run_seeds
 from tests.support.document_rules import broken_rules
 
 from gridpact.community.actions import contract_steps as actions
-from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.invoicing.factur_x import write_xml
@@ -71,7 +70,7 @@ class MarketSequence(Sequence):
         )
         self.fee_cents = rng.choice([0, 150, 150])
         self.vat = rng.choice(list(ORGANISER_VAT))
-        create_community(self.folder, self.write_settings(), Founding(mechanism="contracts"), None)
+        self.create("contracts")
         self.key = unlock(self.folder / KEY)
         self.send_table()
         self.sales_references = {

@@ -134,10 +134,13 @@ class Sequence:
         self.community = draw_community(rng)
         for number in self.own:
             self.community.find_member(number).is_own = True
-        create_community(self.folder, self.write_settings(), Founding(), None)
+        self.create("sharing")
         self.key = unlock(self.folder / KEY)
         self.send_table()
         self.send_readings(DAYS[: rng.randint(1, len(DAYS))])
+
+    def create(self, market):
+        create_community(self.folder, self.write_settings(), Founding(mechanism=market), None)
 
     # Commands
 
@@ -737,7 +740,7 @@ def fake_pdf(document, *_, **__):
 
 
 def run_sequence(seed, counts, kind=Sequence, *, render=False):
-    """Run one seed and add its events to `counts`.
+    """Run one seed, add its events to `counts`, and return the finished sequence.
 
     Args:
         render: whether to typeset the PDFs, which takes most of the time and decides no amount.
@@ -762,6 +765,7 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
             for line in sequence.log:
                 error.add_note(line)
             raise
+    return sequence
 
 
 def run_seeds(*kinds):

@@ -49,6 +49,7 @@ class Partners:
         self.offline = set()
         self._ledger = shutil.move(self.office / LEDGER, parent / LEDGER)
         for folder in self.folders.values():
+            (folder / LEDGER).unlink(missing_ok=True)
             (folder / LEDGER).symlink_to(self._ledger)
         monkeypatch.setattr(status, "NODE", CANDIDATE)
         monkeypatch.setattr(office_copy, "runs_by_itself", lambda _: True)
