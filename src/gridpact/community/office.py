@@ -304,7 +304,7 @@ class Office:
 
     @property
     def terms(self) -> TermsHistory:
-        """The market terms of a trading community."""
+        """The ledger's terms. A community that only shares has none, unless it has validators."""
         return self.value(terms_key(MARKET), TermsHistory) or TermsHistory(self.genesis.terms)
 
     @property
@@ -371,7 +371,7 @@ class Office:
 
     def require_shared_days(self) -> None:
         """Raise InputError if the settings leave out a day that was shared, and so has bills."""
-        if not self.settings.is_trading:
+        if not any(terms.has_trading for terms in self.terms.terms):
             return
         first = min(self.open_days(), default=date.max)
         is_left_out = first < (self.settings.sharing_from or date.max)

@@ -256,3 +256,12 @@ def test_the_deputy_takes_over_bills_on_and_erases_a_member(tmp_path, monkeypatc
     run("community", "forget", new, "Ada")
     assert closure_key("m1") in Office.open(new).entries
     assert_private_and_valid(new)
+
+
+@pytest.mark.parametrize("option", ["--voting=ballots", "--term=retail=30", "--rehearsal=60"])
+def test_options_that_need_a_market_create_nothing(tmp_path, option):
+    options = "--name", "S", "--unsealed", "--local-validators", 5, option
+    done = call("community", "init", tmp_path / "c", *options)
+    assert done.code == 2
+    assert option.partition("=")[0] in done.err
+    assert not list(tmp_path.iterdir())

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from gridpact.community.creation import LIMITS, create_folder, create_ledger, require_empty
+from gridpact.community.modes.lookup import find_mode
 from gridpact.community.office import INTERVAL_S, KEY, MARKET, OFFICE, SETTINGS
 from gridpact.community.settings import CO2_MAX, CONTRACTS, SHARING, read_settings
 from gridpact.community.trading.grid_limits import GRID_LIMITS, GRID_LIMITS_TEMPLATE
@@ -44,13 +45,14 @@ from gridpact.node.signer.keyfile import public_key
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
+    from gridpact.community.modes.base import Mode
     from gridpact.community.settings import Settings
     from gridpact.ledger.rules.terms import MarketTerms
 
 GRID = "grid"
 """Name of the community's copy of its grid model: a folder, or a file with `.json` added."""
 SPEED_MAX = 86_400
-_OFFICE_ROLES = Role.OPERATOR | Role.METERING_OPERATOR
+_OFFICE_ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.ISSUER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,18 +83,18 @@ class Founding:
     consortium: Consortium = field(default_factory=Consortium)
 
     @property
-    def is_trading(self) -> bool:
-        """Whether members trade. Otherwise only `key` and `consortium` apply."""
-        return self.mechanism not in (SHARING, CONTRACTS)
+    def mode(self) -> type[Mode]:
+        """The kind of community. Without a market, only `key` and `consortium` apply."""
+        return find_mode(self.mechanism)
 
     @property
     def has_node(self) -> bool:
         """Whether a node runs the ledger. Otherwise the office's commands write it themselves."""
-        return self.is_trading or bool(self.consortium.list_founders())
+        return self.mode.has_market or bool(self.consortium.list_founders())
 
     def list_problems(self) -> Iterator[Problem]:
         """Yield the choices that are not allowed."""
-        if not self.is_trading:
+        if not self.mode.has_market:
             return
         if self.mechanism not in MARKETS:
             hint = closest(self.mechanism, MARKETS)
@@ -175,9 +177,7 @@ def build_genesis(
 ) -> Genesis:
     """Return the genesis of a community's ledger, and copy its grid model into `folder`."""
     market = _define_market(founding)
-    roles = _OFFICE_ROLES
-    if founding.is_trading:
-        roles |= Role.ISSUER
+    roles = _OFFICE_ROLES if founding.mode.has_market else _OFFICE_ROLES & ~Role.ISSUER
     if not founding.has_node:
         roles |= Role.VALIDATOR
     genesis = Genesis(
@@ -217,7 +217,7 @@ def assign_validators(genesis: Genesis, consortium: Consortium) -> Genesis:
 
 
 def _define_market(founding: Founding) -> Market:
-    if not founding.is_trading:
+    if not founding.mode.has_market:
         key = SharingKey.CONTRACTS if founding.mechanism == CONTRACTS else founding.key
         return Market(MARKET, INTERVAL_S, SHARING, SharingRules(key, MIDDLE, [], []))
     length_s, definition = founding.slot_minutes * 60, MARKETS[founding.mechanism].definition
@@ -245,7 +245,7 @@ def _apply_rules(market: Market, rules: Mapping[str, object]) -> Market:
 
 
 def _choose_terms(founding: Founding, market: Market, settings: Settings) -> MarketTerms:
-    if not founding.is_trading:
+    if not founding.mode.has_market:
         return build_sharing_terms(market, settings.time_zone)
     today = datetime.fromtimestamp(time.time(), settings.zone).date()
     first_day = founding.first_day or today + timedelta(days=1)

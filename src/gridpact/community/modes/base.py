@@ -69,6 +69,8 @@ class Mode(ABC):
     correction_note: ClassVar[Message] = Message(
         "Correction: readings or prices of those days were changed later."
     )
+    has_market: ClassVar[bool] = False
+    """Whether the ledger is founded with a market design, a first trading day and a timetable."""
     has_voted_term: ClassVar[bool] = False
     """Whether the time for corrections runs from a day's delivery, and not from its invoice."""
     has_devices_on_ledger: ClassVar[bool] = False

@@ -51,6 +51,7 @@ class Trading(Mode):
         "which can affect every member's share."
     )
     imported_state = "complete"
+    has_market = True
     has_voted_term = True
     has_devices_on_ledger = True
 

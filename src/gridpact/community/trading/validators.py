@@ -242,9 +242,14 @@ class Consortium:
         """Return the genesis with the voting policy, and with the scores that it needs.
 
         Raises:
-            InputError: the market has no contracts by which members could earn a score.
+            InputError: members do not trade, or have no contracts by which they could earn a score.
         """
         policy, market = VOTING_POLICIES[self.voting], genesis.markets[0]
+        if policy != FIXED and not all(terms.has_trading for terms in genesis.terms):
+            text = (
+                "votes are counted after each trading day, but members do not trade; leave it out"
+            )
+            raise InputError([Problem("--voting", text)])
         if policy in SCORED and Feature.CONTRACTS in MARKETS[market.mechanism].lacks:
             text = (
                 f"{market.mechanism} has no contracts by which members could earn a score; choose "

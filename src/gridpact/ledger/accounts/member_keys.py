@@ -136,7 +136,7 @@ def may_replace_key(genesis: Genesis, state: StateReader, sender: str, body: Set
 def is_key_guarded(genesis: Genesis, state: StateReader, member: str, market: str) -> bool:
     """Return whether a partner must approve the replacement of an own key that never traded.
 
-    Such a key signs supply contracts and ballots, and there is no market whose time could pass.
+    Such a key signs supply contracts, and there is no market whose time could pass.
     """
     stored = state.get(member_key_key(member, market), MemberKey)
     if stored is None or not stored.own or not only_shares(state, market):

@@ -104,7 +104,7 @@ def init(
         problems.append(Problem("--country", text))
     founding = options.read_founding(command, market)
     problems += founding.list_problems()
-    if founding.is_trading:
+    if founding.mode.has_market:
         problems += check_first_terms(folder, founding, allowances)
     if problems:
         raise InputError(problems)

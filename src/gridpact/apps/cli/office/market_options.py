@@ -184,13 +184,13 @@ def check_options(command: typer.Context, market: str) -> Iterator[Problem]:
     from gridpact.core.model.certificate_schemes import SCHEMES
 
     given, values = list_given(command), command.params
-    is_trading = "terms" in find_mode(market).setting_keys
+    has_market = find_mode(market).has_market
     for option in command.command.params:
         if option.name not in given:
             continue
-        if option.name == "key" and is_trading:
+        if option.name == "key" and has_market:
             yield Problem("--key", "applies only to sharing; leave it out")
-        elif getattr(option, "rich_help_panel", None) == _TRADING and not is_trading:
+        elif getattr(option, "rich_help_panel", None) == _TRADING and not has_market:
             yield Problem(option.opts[0], "applies only if members trade; add --market auction")
         elif option.name == "port" and (values["local_validators"] or 1) > 1:
             continue

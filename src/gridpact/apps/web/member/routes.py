@@ -81,7 +81,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
         handlers += [statements.show_statements, statements.download_own_statement]
         handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
-        if folder.node is not None:
+        if folder.has_market:
             handlers += [vote.show_vote, vote.save_vote]
         handlers.append(show_own_standing)
         handlers.append(investment.show_investment)
