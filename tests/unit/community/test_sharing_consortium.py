@@ -1,6 +1,7 @@
 """Sharing and contracts under a consortium's rules: the witness, pseudonyms and the deputy."""
 
 import json
+import shutil
 from datetime import UTC, date, datetime, timedelta
 from unittest.mock import patch
 
@@ -20,8 +21,10 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.issuance.recovery import Recovery
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.agents import office_agents
+from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, Office, Task
@@ -265,3 +268,21 @@ def test_options_that_need_a_market_create_nothing(tmp_path, option):
     assert done.code == 2
     assert option.partition("=")[0] in done.err
     assert not list(tmp_path.iterdir())
+
+
+@both_modes
+def test_invoices_that_a_backup_lacks_are_recovered_with_their_confirmation(tmp_path, market):
+    folder = found(tmp_path, market).office
+    compare_readings(folder, report(folder))
+    older = {name: (folder / name).read_bytes() for name in (DATABASE, REVISION)}
+    close(folder)
+    expected = [item.document for item in issued_documents(Office.open(folder))]
+    for name, content in older.items():
+        (folder / name).write_bytes(content)
+    shutil.rmtree(folder / "documents")
+    office, today = Office.open(folder, may_lack_members=True), expected[0].issued
+    Recovery(office, [], [], today, today).run(unlock(folder / KEY))
+    recovered = [item.document for item in issued_documents(Office.open(folder))]
+    assert [(item.number, item.lines, item.readings) for item in recovered] == [
+        (item.number, item.lines, item.readings) for item in expected
+    ]
