@@ -53,6 +53,7 @@ NODE_LAYERS = (
     "replica",
     "cometbft",
     "candidacy",
+    "relocation",
     "devnet",
     "launcher",
     "__main__",

@@ -16,7 +16,7 @@ from gridpact.community.member_types import Person
 from gridpact.community.membership.battery_plans import forecast_planned_wh
 from gridpact.community.membership.battery_reports import read_battery_report
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.office import MARKET, OFFICE, Office, send_with_shared_keys
+from gridpact.community.office import MARKET, OFFICE, Office, is_moving, send_with_shared_keys
 from gridpact.community.witness_rules import find_keyless_witness, seal_witness_key
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
@@ -93,9 +93,9 @@ class _OfficeAgents:
             }
             self._public_keys = public_keys
         agents = list(self._assignments.values())
-        # The first member table brings the key itself, and must not lose its nonce to this duty.
+        # The first member table and a move bring the key, and must not lose a nonce to this duty.
         is_due = find_keyless_witness(view) and view.keys("membership/")
-        office = view.party(OFFICE) if is_due else None
+        office = view.party(OFFICE) if is_due and not is_moving(self._folder) else None
         if office is not None and office.public_key == self._key.public:
             author, market = Author(OFFICE, self._key.sign), view.genesis.markets[0]
             agents.append(Assignment("witness's key", author, market, self._share_witness_key))

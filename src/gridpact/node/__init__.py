@@ -8,7 +8,7 @@ The folders and modules form layers. Each imports only from those that are liste
 - The services of every validator, and its base class: `guard`, `office_copy`, `health`,
   `validator`.
 - The two kinds of validator: `replica`, `cometbft`.
-- Setting up and starting: `candidacy`, `devnet`, `launcher`.
+- Setting up and starting: `candidacy`, `relocation`, `devnet`, `launcher`.
 
 The exported names are imported lazily, so that a signer, which needs none of them, starts faster.
 """

@@ -23,6 +23,7 @@ from gridpact.node.health.metrics import (
     OverdueWork,
 )
 from gridpact.node.health.voting_monitor import VotingMonitor
+from gridpact.node.membership.layout import ENDING
 from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
@@ -188,6 +189,8 @@ class Validator(ABC):
         self, home: Path, signer_folder: Path, metrics_host: str, metrics_port: int
     ) -> None:
         await self._local_api.start(rpc_socket_path(home))
+        if (home / ENDING).is_file():
+            self._get_peers()[1].ending = (home / ENDING).read_bytes()
         self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
         workers = Eraser(self._name, self._engine, self.purge_log), self._copies, self._stall
         self._tasks = [asyncio.create_task(self._voting.run(signer_folder))]

@@ -24,11 +24,13 @@ from gridpact.ledger.governance.validation import (
     count_missing_approvals,
     find_obstacle,
 )
+from gridpact.ledger.policy.moves import find_move_proposal
 from gridpact.ledger.policy.office import find_policy_proposal
 from gridpact.ledger.policy.oversight import find_oversight_proposal
 from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.succession.agreement import find_move_obstacle
 from gridpact.operations.duty import Context, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 
@@ -52,6 +54,8 @@ def check_proposal(view: LedgerView, proposal: ChangeProposal, now_s: int) -> Ob
         return find_oversight_obstacle(view.genesis, view, oversight.changes, now_s)
     if child := find_community_proposal(view, proposal.number):
         return find_community_obstacle(view.genesis, view, child.changes)
+    if move := find_move_proposal(view, proposal.number):
+        return find_move_obstacle(view.genesis, view, move.changes)
     return check_changes(view, proposal.request.changes)
 
 
@@ -75,6 +79,8 @@ def enact_proposals(context: Context) -> Iterator[Step]:
         request = proposal.request
         if not proposal.is_open(context.now_s) or count_missing_approvals(seats, proposal):
             continue
+        if find_move_proposal(view, proposal.number):
+            continue  # The office chooses the moment.
         if context.now_s < request.effective_s:
             yield Wake(request.effective_s)
         elif check_proposal(view, proposal, context.now_s) is None:

@@ -10,7 +10,6 @@ from typing import NamedTuple
 from gridpact.core.model import Role
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.genesis import Genesis, Market
-from gridpact.ledger.succession.types import IMPORT
 from gridpact.node.client.submitter import Author
 from gridpact.operations.allowances import advance_cycles
 from gridpact.operations.carbon import allocate_carbon
@@ -70,12 +69,11 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
         RoleDuty("phases", "operator", Role.OPERATOR | Role.VALIDATOR, move_phases),
         RoleDuty("barriers", "operator", Role.OPERATOR, apply_deferred),
     ]
-    return [entry._replace(duty=partial(_run_after_import, entry.duty)) for entry in duties]
+    return [entry._replace(duty=partial(_run_unless_moving, entry.duty)) for entry in duties]
 
 
-def _run_after_import(duty: Duty, context: Context) -> Iterable[Step]:
-    """Run a duty, unless a successor chain still lacks a part of its state."""
-    return duty(context) if context.view.value(IMPORT) is None else ()
+def _run_unless_moving(duty: Duty, context: Context) -> Iterable[Step]:
+    return () if context.view.is_moving else duty(context)
 
 
 def assign_duties(folder: Path, genesis: Genesis, author: Author) -> list[Assignment]:

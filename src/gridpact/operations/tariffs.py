@@ -15,6 +15,7 @@ from gridpact.ledger.rules.schedule import DAY_MAX_S, DAY_MIN_S, find_next_day
 from gridpact.ledger.rules.terms import get_terms_on
 from gridpact.ledger.rules.timetable import find_next_tariff
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
+from gridpact.ledger.succession.agreement import find_approved_move
 from gridpact.operations.duty import Context, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 
@@ -28,8 +29,11 @@ def compute_day_bounds_s(day: date, time_zone: str) -> tuple[int, int]:
 
 
 def set_tariffs_until_stopped(folder: Path, context: Context) -> Iterator[Step]:
-    """Set the next day's tariff, unless the file `STOPPED` shows that trading was stopped."""
-    if not (folder / STOPPED).exists():
+    """Set the next day's tariff, unless trading was stopped for a change of market."""
+    move = find_approved_move(context.view.genesis, context.view, context.now_s)
+    if move is not None and not move[1].keeps_market:
+        yield Wake(move[0].request.expires_s)
+    elif not (folder / STOPPED).exists():
         yield from set_tariffs(context)
 
 

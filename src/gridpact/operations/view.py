@@ -13,11 +13,13 @@ from gridpact.core.errors import InvariantError
 from gridpact.core.model import Clock, Party, Role
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
 from gridpact.ledger.kernel import Entry, State
+from gridpact.ledger.policy.moves import PAUSE
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.keys import CLOCK, of_kind, of_zone, party_key
 from gridpact.ledger.rules.terms import StateReader, terms_key
 from gridpact.ledger.rules.timetable import DayPlan, list_plans, schedule_key
 from gridpact.ledger.rules.transactions import Claim, Kind
+from gridpact.ledger.succession.types import IMPORT
 from gridpact.node.storage.store import LedgerStore
 
 _Result = TypeVar("_Result")
@@ -97,6 +99,11 @@ class LedgerView(ABC):
     def phase(self) -> int:
         """Number of the last barrier."""
         return cast("Clock", self.value(CLOCK)).phase
+
+    @property
+    def is_moving(self) -> bool:
+        """Whether the state is on its way to a successor, so that no ordinary work is accepted."""
+        return self.value(PAUSE) is not None or self.value(IMPORT) is not None
 
     def party(self, name: str) -> Party | None:
         """Return a registered party, or None."""

@@ -24,6 +24,7 @@ from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.grid_cases import GRID_BODIES, GRID_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.limit_cases import LIMIT_BODIES, LIMIT_VALUES
+from tests.support.move_cases import MOVE_BODIES, MOVE_VALUES
 from tests.support.oversight_cases import OVERSIGHT_BODIES, OVERSIGHT_VALUES
 from tests.support.parent_cases import PARENT_BODIES, PARENT_VALUES
 from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
@@ -458,6 +459,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **LIMIT_BODIES,
     **OVERSIGHT_BODIES,
     **SUCCESSION_BODIES,
+    **MOVE_BODIES,
     **SUPPLY_BODIES,
     Kind.BARRIER: (Barrier(12), None),
     Kind.CONTRACT: (ContractBody("bi", SLOT, TIME_MS), SignedTerms(AGREED, bytes(64))),
@@ -790,7 +792,7 @@ for stored in (
     *ERASURE_VALUES,
 ):
     case(stored)
-for stored in (*SUCCESSION_VALUES, *SUPPLY_VALUES, *LIMIT_VALUES, *OVERSIGHT_VALUES):
+for stored in (*SUCCESSION_VALUES, *MOVE_VALUES, *SUPPLY_VALUES, *LIMIT_VALUES, *OVERSIGHT_VALUES):
     case(stored)
 case(Claim(Kind.DEPOSIT, TIME_MS, encode(Deposit("ann", TIME_MS)), encode(MoneyPayload(1, ""))))
 case(Endorsement([[b"val-1", encode(MovePhase("lv1", 7, Phase.CLOSED, SLOT, 1, SLOT))]]))

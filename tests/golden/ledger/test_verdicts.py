@@ -24,6 +24,7 @@ from tests.support import (
     grid_cases,
     lifecycle_cases,
     limit_cases,
+    move_cases,
     oversight_cases,
     parent_cases,
     participation_cases,
@@ -810,12 +811,14 @@ TABLE: list[tuple[str, list[Row]]] = [
     *((kind.name.lower(), rows(row(kind))) for kind, rows in parent_cases.ROWS.items()),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in oversight_cases.ROWS.items()),
     ("order_batch", order_batches()),
+    *((k.name.lower(), move_cases.list_rows(k, row(k))) for k in move_cases.MOVE_BODIES),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
+WORLDS |= {kind.name.lower(): move_cases.world for kind in move_cases.MOVE_BODIES}
 WORLDS["participation"] = participation_cases.world
 WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_with_one_seat)
 WORLDS |= dict.fromkeys(("propose_policy", "declare_fees"), governance_cases.world)
@@ -876,6 +879,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     # archive/test_handlers.py
     elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession
+    elsewhere.add(Verdict.CHAIN_PAUSED)
     elsewhere.add(Verdict.APPROVAL_MISSING)  # tests/unit/ledger/limits
     elsewhere.add(Verdict.TOO_MANY_ANCHORS)  # anchoring/test_communities.py
     elsewhere.add(Verdict.READINGS_UNCONFIRMED)  # tests/unit/ledger/oversight

@@ -1,10 +1,11 @@
 """A ledger with several validators has pseudonyms in place of metering point numbers."""
 
 import json
+import shutil
 from datetime import date
 
 import pytest
-from tests.support import trading_community
+from tests.support import community_folder, contract_market, trading_community
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, day_file, join, new_office, take
 from tests.support.restored_office import JUNE, back_up, build_consortium, do, restore
 from tests.support.sepa_office import TABLE
@@ -24,6 +25,7 @@ from gridpact.community.views.member_export import export_member
 from gridpact.community.views.meters import list_meters
 from gridpact.core.model import Bill
 from gridpact.node.privacy.export import export_participant
+from gridpact.node.privacy.personal_data import scan_payloads
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.verification.audit import audit_ledger
 
@@ -113,3 +115,44 @@ def test_a_move_renames_the_points_of_traded_days(tmp_path):
     before = read_bills(office)
     office = move_onto_validators(folder, "--rehearsal", 1)
     assert (find_numbers(folder), read_bills(office)) == ([], before)
+
+
+@pytest.mark.parametrize("prices", ["", "grid_import = 32\ngrid_export = 8\n"])
+def test_a_sharing_community_moves_as_it_is(tmp_path, prices):
+    folder = community_folder.new_office(tmp_path).folder
+    path = folder / "community.toml"
+    path.write_text(path.read_text().replace("\nfee_per_month", f"\n{prices}fee_per_month"))
+    community_folder.month(Office.open(folder))
+    run("community", "close", folder, "2026-11")
+    shutil.copytree(folder, tmp_path / "stayed")
+    move_onto_validators(folder)
+    files = [
+        community_folder.day_file(tmp_path, date(2026, 11, 30), sun=0.5),
+        community_folder.day_file(tmp_path, date(2026, 12, 1)),
+    ]
+    for home in (folder, tmp_path / "stayed"):
+        assert len(community_folder.take(Office.open(home), *files)) == 2
+    assert read_bills(Office.open(folder)) == read_bills(Office.open(tmp_path / "stayed"))
+    assert find_numbers(folder) == []
+    assert audit_ledger(folder / LEDGER).violations == []
+
+
+def test_contracts_move_under_pseudonyms_and_keep_their_proofs(tmp_path):
+    office = contract_market.new_market(tmp_path)
+    contract_market.sign_contract(office, "Ada", 60, 14)
+    contract_market.import_days(office, count=2)
+    shutil.copytree(office.folder, tmp_path / "stayed")
+    offices = move_onto_validators(office.folder), Office.open(tmp_path / "stayed")
+    for office in offices:
+        contract_market.import_days(office, count=4)
+    moved, stayed = offices
+    assert any(read_bills(moved).values())
+    assert read_bills(moved) == read_bills(stayed)
+    content = b"".join(path.read_bytes() for path in (moved.folder / LEDGER).glob("*.sqlite*"))
+    assert not any(point.lower().encode() in content for point in contract_market.POINTS.values())
+    run("community", "contract", "pdf", moved.folder, "m1.1", "--out", tmp_path / "contract.pdf")
+    assert b"signatures.contract.json" in (tmp_path / "contract.pdf").read_bytes()
+    with moved.ledger() as store:
+        erased = map(store.sealed_payload, filter(None, scan_payloads(store, "m2")))
+        assert any(b"supply/m1/" in payload for payload in erased)
+    assert audit_ledger(moved.folder / LEDGER).violations == []

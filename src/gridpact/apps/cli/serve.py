@@ -12,6 +12,8 @@ from gridpact.apps.cli.office.runner import PasswordFile, read_mail_password
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from gridpact.apps.web.server import Place
 
 ONLY_HERE = (
@@ -132,7 +134,30 @@ def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, pass
             typer.echo("Without the passphrase, the office's agents send no orders either.")
         if invitation := first_invitation(site):
             typer.echo(f"choose the office's password: {place.address}{invitation}")
-    serve_site(site, place)
+    if not (folder / NODE).is_file():
+        serve_site(site, place)
+        return
+    # A site belongs to one ledger, so it is opened again when the validators have moved.
+    while serve_site(site, place, is_outdated=_watch_chain(folder)):
+        community = site.folder.community
+        if community is not None and community.jobs.can_write:
+            office_key = community.jobs.require_key()
+        site = add_duties(open_site(folder, office_key, password))
+
+
+def _watch_chain(folder: Path) -> Callable[[], bool]:
+    """Return a test of whether a validator has finished a move since this call."""
+    from gridpact.community.actions.succession.switch import STAGING
+    from gridpact.community.office import is_moving
+    from gridpact.node.membership.layout import GENESIS
+
+    first = (folder / GENESIS).read_bytes()
+
+    def has_moved() -> bool:
+        is_new = (folder / GENESIS).read_bytes() != first
+        return is_new and not (is_moving(folder) or (folder / STAGING).exists())
+
+    return has_moved
 
 
 def _limit_heaps() -> None:

@@ -11,7 +11,7 @@ import socket
 import sys
 from dataclasses import dataclass
 from ipaddress import ip_network
-from threading import Timer
+from threading import Event, Thread
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
     from gridpact.apps.web.site import Site
 
+_POLL_S = 2.0
 _log = get_logger(__name__)
 
 
@@ -145,12 +146,22 @@ def first_invitation(site: Site) -> str:
     return f"/invitation/{token}"
 
 
-def serve(site: Site, place: Place, lifetime_s: float | None = None) -> bool:
-    """Serve until SIGINT or SIGTERM, or for `lifetime_s`; return whether that time ran out."""
-    return run_app(build_app(site, place), place, lifetime_s)
+def serve(
+    site: Site,
+    place: Place,
+    lifetime_s: float | None = None,
+    is_outdated: Callable[[], bool] | None = None,
+) -> bool:
+    """Serve until SIGINT or SIGTERM, or until the site expires; return whether it has expired."""
+    return run_app(build_app(site, place), place, lifetime_s, is_outdated)
 
 
-def run_app(app: Callable[..., Any], place: Place, lifetime_s: float | None = None) -> bool:
+def run_app(
+    app: Callable[..., Any],
+    place: Place,
+    lifetime_s: float | None = None,
+    is_outdated: Callable[[], bool] | None = None,
+) -> bool:
     """Run an ASGI application, as `serve` does."""
     import uvicorn
 
@@ -173,16 +184,23 @@ def run_app(app: Callable[..., Any], place: Place, lifetime_s: float | None = No
         ssl_keyfile=place.key,
     )
     server = uvicorn.Server(config)
-    timer = Timer(lifetime_s or 0, setattr, (server, "should_exit", True))
-    if lifetime_s is not None:
-        timer.start()
+    ended = Event()
+
+    def expire() -> None:
+        while not ended.wait(_POLL_S if lifetime_s is None else lifetime_s):
+            if is_outdated is None or is_outdated():
+                ended.set()
+                server.should_exit = True
+
+    if lifetime_s is not None or is_outdated is not None:
+        Thread(target=expire, daemon=True).start()
     try:
         server.run()
     except KeyboardInterrupt:
         return False
     finally:
-        has_expired = timer.finished.is_set()
-        timer.cancel()
+        has_expired = ended.is_set()
+        ended.set()
     if not server.started:
         sys.exit(3)  # as `uvicorn.run` does, which has already logged the reason
     return has_expired

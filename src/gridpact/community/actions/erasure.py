@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -20,9 +21,8 @@ from gridpact.community.membership.battery_reports import erase_battery_report
 from gridpact.community.membership.change_requests import erase_requests
 from gridpact.community.membership.circulars import erase_deliveries
 from gridpact.community.membership.directory import find_person, read_people
-from gridpact.community.membership.predecessors import erase_from_predecessors
 from gridpact.community.membership.preferences import erase_preferences
-from gridpact.community.office import LEDGER, Task
+from gridpact.community.office import LEDGER, MOVE, Task
 from gridpact.community.payments.ledger_balances import require_ledger_balance
 from gridpact.community.periods.day_endings import plan_endings
 from gridpact.community.periods.issue_log import list_own_documents
@@ -36,6 +36,7 @@ from gridpact.ledger.accounts.erasures import NameErasure, erasure_key
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node.client.submission import erase_closed, runs_by_itself
+from gridpact.node.privacy.eraser import erase_from_predecessors
 from gridpact.node.storage.store import delete_cache
 from gridpact.operations.view import read_ledger
 
@@ -85,6 +86,9 @@ def forget(office: Office, name: str, key: SigningKey, today: date | None = None
         with read_ledger(ledger) as view:
             retain_sales(office.folder, view, person)
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
+    shutil.rmtree(office.folder / MOVE, ignore_errors=True)  # copies that a killed move has left
+    # This precedes the request, or the office's validator would open the same files.
+    erase_from_predecessors(ledger, office.genesis, person.id)
     removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)
     if removed is None and erasure_key(person.id) not in office.entries:
         office.write([Task(Kind.REQUEST_ERASURE, NameErasure(person.id), None, name)], key)
@@ -92,7 +96,6 @@ def forget(office: Office, name: str, key: SigningKey, today: date | None = None
     delete_update_backup(office.folder)
     erase_copies(office, person, people)
     erase_events(office.folder, person.id)
-    erase_from_predecessors(office, person.id)
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)
     erase_requests(office.folder, person.id)

@@ -21,7 +21,11 @@ class NodeKey(RunningKey):
         self._open_agents = lru_cache(maxsize=1)(partial(office_agents, folder))
         self.follow(NODE)
 
+    def forget_agents(self) -> None:
+        """Drop the agents, which belong to one chain and its market."""
+        self._open_agents.cache_clear()
+
     def list_agents(self, view: LedgerView) -> Sequence[Assignment]:
         """Return the agents of the members whose keys the office holds."""
         key = self.refresh()
-        return () if key is None else self._open_agents(key)(view)
+        return () if key is None or view.is_moving else self._open_agents(key)(view)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from gridpact.community.governance.seats import find_seat
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
@@ -16,6 +16,7 @@ from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.communities import find_community_proposal
 from gridpact.ledger.governance.handlers import OPEN_MAX
 from gridpact.ledger.governance.types import ChangeProposal, Propose, Vote, list_proposals
+from gridpact.ledger.policy.moves import ProposeMove, find_move_proposal
 from gridpact.ledger.policy.office import ProposePolicy, find_policy_proposal
 from gridpact.ledger.policy.oversight import ProposeOversight, find_oversight_proposal
 from gridpact.ledger.rules.interfaces import rules_version
@@ -31,7 +32,7 @@ from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger
 
 if TYPE_CHECKING:
-    from gridpact.community.governance.drafts import ProposalDraft, ProposalRequest
+    from gridpact.community.governance.drafts import ProposalRequest
     from gridpact.core.codec import Wire
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -39,6 +40,7 @@ COMMIT_S = 60
 """Seconds that a command waits for its transaction to be committed."""
 _KINDS = {
     Propose: Kind.PROPOSE,
+    ProposeMove: Kind.PROPOSE_MOVE,
     ProposePolicy: Kind.PROPOSE_POLICY,
     ProposeOversight: Kind.PROPOSE_OVERSIGHT,
     ProposeCommunity: Kind.PROPOSE_COMMUNITY,
@@ -49,7 +51,14 @@ _EXPLANATIONS = {
 }
 
 
-def submit_proposal(folder: Path, key: SigningKey, draft: ProposalDraft) -> ProposalSummary:
+class Draft(Protocol):
+    """The choices for a new proposal."""
+
+    def build(self, view: StoreView) -> ProposalRequest | ProposeMove:
+        """Return the body of the transaction that opens the proposal, or raise InputError."""
+
+
+def submit_proposal(folder: Path, key: SigningKey, draft: Draft) -> ProposalSummary:
     """Open a proposal with this validator's approval, and enact it if that suffices.
 
     Raises:
@@ -104,7 +113,7 @@ def enact_due_proposals(folder: Path, key: SigningKey) -> None:
         pass
 
 
-def _get_request(view: StoreView, proposal: ChangeProposal) -> ProposalRequest:
+def _get_request(view: StoreView, proposal: ChangeProposal) -> ProposalRequest | ProposeMove:
     """Return the body of the transaction that opened a proposal."""
     request = proposal.request
     times = request.effective_s, request.expires_s
@@ -114,6 +123,8 @@ def _get_request(view: StoreView, proposal: ChangeProposal) -> ProposalRequest:
         return ProposeOversight(oversight.changes, *times, request.reason)
     if child := find_community_proposal(view, proposal.number):
         return ProposeCommunity(child.changes, *times, request.reason)
+    if move := find_move_proposal(view, proposal.number):
+        return ProposeMove(move.changes, *times, request.reason)
     return request
 
 

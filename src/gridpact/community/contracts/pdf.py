@@ -16,6 +16,7 @@ from gridpact.community.contracts.records import find_holding
 from gridpact.community.invoicing.labels import REHEARSAL, mark_rehearsal
 from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
+from gridpact.community.office import LEDGER
 from gridpact.community.periods.documents import community_of
 from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem
@@ -23,6 +24,8 @@ from gridpact.core.text.translation import Message, Parameter, Translator
 from gridpact.core.units import floor_divide
 from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.supply.types import OPEN_END, WHOLE_PPM
+from gridpact.node.storage.predecessors import list_predecessors
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -115,8 +118,13 @@ def render_contract(
 
 def _prove(office: Office, entries: Sequence[_Entry]) -> tuple[str, Message]:
     """Return the ledger proof of a contract's signatures as JSON, and a note on verifying it."""
-    with office.ledger() as store:
-        proof = prove_contract(store, [entry.signature.transaction for entry in entries])
+    # A proof covers one ledger, so a contract has none if it was changed after a move.
+    ledger = office.folder / LEDGER
+    for folder in (ledger, *list_predecessors(ledger, office.genesis)):
+        with read_ledger(folder) as view:
+            proof = prove_contract(view.store, [entry.signature.transaction for entry in entries])
+        if proof is not None:
+            break
     if proof is None:
         return "", _NO_PROOF
     note = Message(

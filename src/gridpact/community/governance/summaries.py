@@ -12,6 +12,7 @@ from msgspec.structs import asdict
 
 from gridpact.community.governance.child_requests import describe_community_change
 from gridpact.community.governance.drafts import ROLES, find_zone
+from gridpact.community.governance.move_texts import describe_move
 from gridpact.community.governance.oversight_texts import describe_oversight_changes
 from gridpact.community.governance.policy_texts import describe_policy_changes
 from gridpact.community.governance.printable import make_printable
@@ -30,6 +31,7 @@ from gridpact.ledger.governance.types import (
     list_replaced_terms,
 )
 from gridpact.ledger.governance.validation import change_seats, count_missing_approvals
+from gridpact.ledger.policy.moves import find_move_proposal
 from gridpact.ledger.policy.office import find_policy_proposal, get_deputy, list_takeovers
 from gridpact.ledger.policy.oversight import find_oversight_proposal
 from gridpact.ledger.rules.seats import get_seats
@@ -176,6 +178,8 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
         yield from describe_oversight_changes(oversight)
     if child := find_community_proposal(view, proposal.number):
         yield from describe_community_change(child)
+    if move := find_move_proposal(view, proposal.number):
+        yield from describe_move(move)
     for admission in changes.admit:
         seat = admission.seat
         yield Message(

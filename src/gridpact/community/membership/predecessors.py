@@ -1,13 +1,11 @@
-"""Erasure and export of a member's data in the frozen ledgers of a community that has moved."""
+"""Export of a member's data in the frozen ledgers of a community that has moved."""
 
 from __future__ import annotations
 
-import shutil
 from typing import TYPE_CHECKING
 
-from gridpact.community.office import LEDGER, MOVE
+from gridpact.community.office import LEDGER
 from gridpact.ledger.rules.keys import party_key
-from gridpact.node.privacy.erasure import remove_closed
 from gridpact.node.privacy.export import export_participant
 from gridpact.node.storage.predecessors import list_predecessors
 from gridpact.operations.view import read_ledger
@@ -17,13 +15,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.office import Office
-
-
-def erase_from_predecessors(office: Office, member: str) -> None:
-    """Erase a member whose account is closed from the frozen ledgers."""
-    shutil.rmtree(office.folder / MOVE, ignore_errors=True)  # copies that a killed move has left
-    for ledger in _find_ledgers(office, member):
-        remove_closed(ledger, member)
 
 
 def export_from_predecessors(office: Office, member: str) -> list[dict[str, object]]:

@@ -250,5 +250,5 @@ class Mode(ABC):
         """Describe what becomes of the days before a new market's first day."""
 
     def require_movable(self) -> None:
-        """Raise InputError if a community of this kind cannot move."""
+        """Raise InputError if a community of this kind cannot move to another market."""
         return

@@ -151,8 +151,8 @@ class Contracts(Sharing):
 
     def require_movable(self) -> None:
         text = (
-            "is an organiser's market, which cannot move, because a new ledger would not honour "
-            "its contracts; create a new community instead"
+            "is an organiser's market, which cannot move to another market, because that would not "
+            "honour its contracts; leave out --market, or create a new community"
         )
         raise InputError([Problem(str(self.office.folder), text)])
 

@@ -30,6 +30,7 @@ from gridpact.ledger.rules.interfaces import DeferredContext
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.succession.agreement import find_approved_move
 from gridpact.operations.tariffs import STOPPED
 
 if TYPE_CHECKING:
@@ -153,10 +154,14 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
     reasons: dict[date, list[str]] = {}
     final_s: dict[date, int] = {}
     imported, is_stopped = _find_imported_days(office, days), (office.folder / STOPPED).exists()
+    move = find_approved_move(office.genesis, view, now_s)
+    unopened = "stopped" if is_stopped else "tariff"
+    if move is not None and not move[1].keeps_market:
+        unopened = "moving"
     for day in days:
         if (plan := plans.get(day.isoformat())) is None:
             is_final = day_prices_key(MARKET, day.isoformat()) in office.entries
-            reason = "unbalanced" if is_final else "stopped" if is_stopped else "tariff"
+            reason = "unbalanced" if is_final else unopened
         elif plan.day.count(Phase.DELIVERED) < plan.day.slots:
             reason = "phases"
         elif plan.day.count(Phase.METERED) < plan.day.slots:
@@ -205,6 +210,9 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
             file=str(office.folder / STOPPED),
         ).in_browser(
             Message("Trading was stopped for a move. Ask the administrator to finish or undo it.")
+        ),
+        "moving": Message(
+            "Trading was stopped for a move. Ask the administrator to finish or undo it."
         ),
         "phases": Message(
             "The operator has not finished the slots. Start its node: `{command}`", command=node

@@ -24,7 +24,6 @@ from gridpact.ledger.oversight.types import CheckDay, Statements
 from gridpact.ledger.rules.terms import terms_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.rules.witness import WITNESS_KEY, get_witness
-from gridpact.ledger.succession.types import IMPORT
 from gridpact.node.client.submitter import Author
 from gridpact.node.duty_key import DUTY_KEY, install_key
 from gridpact.node.engine.clock import is_stepped
@@ -112,7 +111,7 @@ class _WitnessDuty:
         self._files_stamp: object = None
 
     def __call__(self, context: Context) -> Iterator[Step]:
-        if context.view.value(IMPORT) is not None:  # A successor chain lacks a part of its state.
+        if context.view.is_moving:
             return
         # The job is read first, because its thread stores the requests before it clears the job.
         if (job := self._job) is None and not self._requests:

@@ -456,15 +456,17 @@ class Verdict(IntEnum):
     MEMBER_ERASED = 288
     """The transaction has a payload about a member whose erasure was requested."""
 
-    # 295 to 298: successor chains.
+    # 295 to 299: successor chains.
     CHAIN_FROZEN = 295
     """The chain has ended, and a successor continues it."""
     NOT_MOVABLE = 296
-    """The chain has several validators, or state that its successor could not receive."""
+    """The chain's validators cannot move this way, or its successor could not receive its state."""
     IMPORT_PENDING = 297
     """A successor takes no other transaction until it has imported its predecessor's state."""
     IMPORT_WRONG = 298
     """The imported entries are not the next part of the state that the genesis file commits to."""
+    CHAIN_PAUSED = 299
+    """The validators are preparing a move. Send the transaction again in a few minutes."""
 
     # 300 to 306: supply contracts.
     SUPPLY_UNKNOWN = 300

@@ -29,7 +29,7 @@ class ErasureRequest(Wire, frozen=True):
     """A requested erasure and its progress."""
 
     height: Natural
-    """Block of the request. No later block has a payload about the member."""
+    """Block of the request, or 0 if it preceded a move. No later payload is about the member."""
     requested_s: Natural
     """Header time of that block."""
     confirmed: list[Name]

@@ -96,14 +96,14 @@ def read(file: Genesis) -> now.Genesis:
         CodecError: embedded rules do not decode as those of their mechanism.
     """
     fields = asdict(file)
-    fields["markets"] = [_read_market(market) for market in file.markets]
+    fields["markets"] = [read_market(market) for market in file.markets]
     return now.Genesis(**fields)
 
 
 def write(genesis: now.Genesis) -> Genesis:
     """Convert an in-memory genesis to its file form."""
     fields = {name: getattr(genesis, name) for name in Genesis.__struct_fields__}
-    fields["markets"] = [_write_market(market) for market in genesis.markets]
+    fields["markets"] = [write_market(market) for market in genesis.markets]
     return Genesis(**fields)
 
 
@@ -148,7 +148,8 @@ def describe_unknown_name(name: object) -> str:
     )
 
 
-def _read_market(market: Market) -> now.Market:
+def read_market(market: Market) -> now.Market:
+    """Convert a market from its file form; raises like `read`, or KeyError for a register."""
     name = market.mechanism.name
     if name not in RULES and not name.startswith(FUNCTION_PREFIX):
         raise UnknownMarketError(describe_unknown_name(name))
@@ -166,7 +167,8 @@ def _read_market(market: Market) -> now.Market:
     )
 
 
-def _write_market(market: now.Market) -> Market:
+def write_market(market: now.Market) -> Market:
+    """Convert a market to its file form."""
     chosen = {"carbon": market.carbon, "deviations": market.deviations, "scores": market.scores}
     registers = [
         NamedRules(name, encode(rules)) for name, rules in chosen.items() if rules is not None

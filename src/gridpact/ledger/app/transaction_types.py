@@ -59,8 +59,10 @@ from gridpact.ledger.rules.interfaces import KindRule, Rules
 from gridpact.ledger.rules.keys import CORE_LEAVES, Leaf
 from gridpact.ledger.rules.seat_keys import RETIRED_KEYS_LEAF, SEAT_KEY_KINDS
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.succession.agreement import MOVE_KINDS, MOVE_LEAVES
 from gridpact.ledger.succession.handlers import SUCCESSION_KINDS, SUCCESSION_LEAVES
 from gridpact.ledger.supply.handlers import SUPPLY_KINDS, SUPPLY_LEAVES
+from gridpact.ledger.supply.renaming import RENAMING_KINDS
 
 ANYBODY = Role(0)
 
@@ -244,6 +246,8 @@ REGISTER_KINDS = (
     OVERSIGHT_KINDS,
     SEAT_KEY_KINDS,
     SUCCESSION_KINDS,
+    MOVE_KINDS,
+    RENAMING_KINDS,
     SUPPLY_KINDS,
     SUSPENSION_KINDS,
 )
@@ -273,6 +277,7 @@ REGISTER_LEAVES = (
     OVERSIGHT_LEAVES,
     (RETIRED_KEYS_LEAF,),
     SUCCESSION_LEAVES,
+    MOVE_LEAVES,
     SUPPLY_LEAVES,
     (SUSPENSION_LEAF,),
 )

@@ -22,6 +22,7 @@ from gridpact.ledger.days.derived_readings import compute_estimates_due_s, list_
 from gridpact.ledger.days.trading import has_estimated_output
 from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.policy.moves import is_agreed_successor
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.schedule import DAY_MAX_S
@@ -77,6 +78,8 @@ def check_duty_key(sent: Submission, kind: int, body: Wire, payload: Wire | None
     # Only the office can make a validator a member, which then acts for its own account.
     if sent.rules.kinds[kind].roles == Role.MEMBER:
         return Verdict.ACCEPTED
+    if kind == Kind.IMPORT_STATE and is_agreed_successor(sent.rules.genesis):
+        return Verdict.ACCEPTED  # The genesis commits to every byte of it.
     if kind not in DUTY_KINDS:
         return Verdict.DUTY_KEY_FORBIDDEN
     is_derived = DUTY_KINDS[kind]
@@ -190,6 +193,9 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.PROPOSE_COMMUNITY: None,
     Kind.PROPOSE_OVERSIGHT: None,
     Kind.VOTE: None,
+    Kind.PROPOSE_MOVE: None,
+    Kind.CONFIRM_MOVE: None,
+    Kind.CANCEL_MOVE: None,
     Kind.ENACT: None,
     Kind.REQUEST_KEY: None,
     Kind.DECIDE_APPROVAL: None,

@@ -123,11 +123,11 @@ def propose(call: Call, body: Propose, _: None) -> Verdict:
     Rejections: NOT_A_VALIDATOR, PROPOSAL_WRONG, TOO_MANY_PROPOSALS, and those of `find_obstacle`.
     """
     draft = call.draft
-    if (verdict := _check_request(call, body)) != Verdict.ACCEPTED:
+    if (verdict := check_request(call, body)) != Verdict.ACCEPTED:
         return verdict
     if obstacle := find_obstacle(call.rules, draft, read_parties(draft), body.changes):
         return obstacle.verdict
-    _add_proposal(call, body)
+    add_proposal(call, body)
     return Verdict.ACCEPTED
 
 
@@ -138,11 +138,11 @@ def propose_policy(call: Call, body: ProposePolicy, _: None) -> Verdict:
     `find_policy_obstacle`.
     """
     request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
-    if (verdict := _check_request(call, request)) != Verdict.ACCEPTED:
+    if (verdict := check_request(call, request)) != Verdict.ACCEPTED:
         return verdict
     if obstacle := find_policy_obstacle(call.rules.genesis, call.draft, body.changes):
         return obstacle.verdict
-    number = _add_proposal(call, request)
+    number = add_proposal(call, request)
     _attach_policy(call.draft, number, body.changes)
     return Verdict.ACCEPTED
 
@@ -154,11 +154,11 @@ def propose_community(call: Call, body: ProposeCommunity, _: None) -> Verdict:
     `find_community_obstacle`.
     """
     request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
-    if (verdict := _check_request(call, request)) != Verdict.ACCEPTED:
+    if (verdict := check_request(call, request)) != Verdict.ACCEPTED:
         return verdict
     if obstacle := find_community_obstacle(call.rules.genesis, call.draft, body.changes):
         return obstacle.verdict
-    attach_community(call.draft, _add_proposal(call, request), body.changes)
+    attach_community(call.draft, add_proposal(call, request), body.changes)
     return Verdict.ACCEPTED
 
 
@@ -169,13 +169,13 @@ def propose_oversight(call: Call, body: ProposeOversight, _: None) -> Verdict:
     `find_oversight_obstacle`.
     """
     request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
-    if (verdict := _check_request(call, request)) != Verdict.ACCEPTED:
+    if (verdict := check_request(call, request)) != Verdict.ACCEPTED:
         return verdict
     if obstacle := find_oversight_obstacle(
         call.rules.genesis, call.draft, body.changes, call.time_s
     ):
         return obstacle.verdict
-    attach_oversight(call.draft, _add_proposal(call, request), body.changes)
+    attach_oversight(call.draft, add_proposal(call, request), body.changes)
     return Verdict.ACCEPTED
 
 
@@ -198,7 +198,8 @@ def declare_fees(call: Call, body: DeclareFees, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _check_request(call: Call, request: Propose) -> Verdict:
+def check_request(call: Call, request: Propose) -> Verdict:
+    """Check the sender and the times of a new proposal."""
     draft, time_s = call.draft, call.time_s
     if call.sender not in get_seats(call.rules.genesis, draft).list_active():
         return _reject_outsider(call)
@@ -210,7 +211,7 @@ def _check_request(call: Call, request: Propose) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _add_proposal(call: Call, request: Propose) -> int:
+def add_proposal(call: Call, request: Propose) -> int:
     """Store a proposal, drop the oldest ended ones, and return its number."""
     draft = call.draft
     earlier = list_proposals(draft)
@@ -252,7 +253,7 @@ def vote(call: Call, body: Vote, _: None) -> Verdict:
         outcome = ProposalStatus.WITHDRAWN
     elif count_missing_approvals(seats, replace(proposal, approvals=possible)):
         outcome = ProposalStatus.REJECTED
-    _store(
+    store_proposal(
         call.draft,
         replace(
             proposal, approvals=sorted(approvals), rejections=sorted(rejections), outcome=outcome
@@ -308,10 +309,10 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         _store_seats(call, seats, change_seats(seats, changes))
     if changes.rules:
         draft.put(RULES, RulesInForce(changes.rules))
-    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
+    store_proposal(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     for other in list_proposals(draft) if changes.terms else ():
         if other.is_open(call.time_s) and other.request.changes.terms:
-            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
+            store_proposal(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
 
 
@@ -322,12 +323,12 @@ def _enact_policy(call: Call, proposal: ChangeProposal, changes: PolicyChanges) 
     draft.put(POLICY, change_policy(get_policy(draft), changes))
     for terms in changes.allowances:
         store_allowance_terms(call.rules.genesis, draft, terms)
-    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
+    store_proposal(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     # A table replaces all fees, so a rival that was drafted earlier would undo this one.
     rivals = {item.number for item in list_policy_proposals(draft) if item.changes.values.fees}
     for other in list_proposals(draft) if changes.values.fees else ():
         if other.is_open(call.time_s) and other.number in rivals:
-            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
+            store_proposal(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
 
 
@@ -336,12 +337,12 @@ def _enact_oversight(call: Call, proposal: ChangeProposal, changes: OversightCha
     if obstacle := find_oversight_obstacle(call.rules.genesis, draft, changes, call.time_s):
         return obstacle.verdict
     enter_oversight(draft, changes)
-    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
+    store_proposal(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     # A table replaces all statuses, so a rival that was drafted earlier would undo this one.
     rivals = {item.number for item in list_oversight_proposals(draft) if item.changes.vat}
     for other in list_proposals(draft) if changes.vat else ():
         if other.is_open(call.time_s) and other.number in rivals:
-            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
+            store_proposal(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
 
 
@@ -350,12 +351,12 @@ def _enact_community(call: Call, proposal: ChangeProposal, change: CommunityChan
     if obstacle := find_community_obstacle(call.rules.genesis, draft, change):
         return obstacle.verdict
     enter_community(draft, change)
-    _store(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
+    store_proposal(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     # A rival that was drafted earlier would bring back an old key, or undo an expulsion.
     for other in list_proposals(draft):
         rival = find_community_proposal(draft, other.number)
         if rival and rival.changes.name == change.name and other.is_open(call.time_s):
-            _store(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
+            store_proposal(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
     return Verdict.ACCEPTED
 
 
@@ -400,7 +401,8 @@ def _reject_outsider(call: Call) -> Verdict:
     return Verdict.NOT_A_VALIDATOR if call.roles else Verdict.ROLE_MISSING
 
 
-def _store(draft: Draft, proposal: ChangeProposal) -> None:
+def store_proposal(draft: Draft, proposal: ChangeProposal) -> None:
+    """Replace the stored proposal that has the same number."""
     items = [proposal if item.number == proposal.number else item for item in list_proposals(draft)]
     draft.put(PROPOSALS, Proposals(items))
 

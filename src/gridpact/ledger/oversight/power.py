@@ -10,6 +10,7 @@ from gridpact.ledger.certificates.devices import apply_register_device
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
 from gridpact.ledger.oversight.notices import NoticeBoard, has_oversight, may_be_producer
 from gridpact.ledger.oversight.types import NoticeKind
+from gridpact.ledger.policy.moves import MOVES_SINCE
 from gridpact.ledger.rules.device_limits import (
     Rating,
     SetRating,
@@ -34,9 +35,17 @@ def _note_lowered_power(claimed: DeferredContext, member: str) -> Iterator[None]
         for market in claimed.rules.markets:
             board = NoticeBoard(claimed, market)
             is_first_table = claimed.time_s < board.value.first_table_until_s
+            # A community that moves into a market gives all its members their first ratings.
+            is_first_table |= before.max_w is None and _precedes_market(claimed)
             # Every new member gets a rating, and its first feed-in raises a notice of its own.
             if not is_first_table and may_be_producer(draft, market, member, claimed.time_s):
                 board.add(NoticeKind.LOWERED_POWER, member)
+
+
+def _precedes_market(claimed: DeferredContext) -> bool:
+    genesis = claimed.rules.genesis
+    has_moved = genesis.succession is not None and genesis.app_version >= MOVES_SINCE
+    return has_moved and any(claimed.time_s < terms.start_s for terms in genesis.terms)
 
 
 def apply_rating_and_notify(claimed: DeferredContext, body: SetRating, rating: Rating) -> Verdict:

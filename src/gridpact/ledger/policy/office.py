@@ -20,6 +20,7 @@ from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import StateReader
 
 POLICY, POLICY_PROPOSALS, TAKEOVERS = "policy", "policy-proposals", "takeovers"
+FOUNDER = "founder"
 FEE_TERMS_SINCE = 8
 DEFAULT_LIMIT_NANO = 250 * 100 * NANO_PER_CENT
 """Limit on a member's other bookings per period, until the validators decide on one."""
@@ -174,6 +175,12 @@ class Takeovers(Wire, frozen=True):
     deputies: list[Deputy]
 
 
+class Founder(Wire, frozen=True):
+    """The validator that first ran the office; absent until a consortium moves."""
+
+    name: Name
+
+
 class FeeBound(NamedTuple):
     """Upper bounds on a member's fees, without VAT and rounding, in millionths of the currency."""
 
@@ -212,6 +219,8 @@ def list_takeovers(state: StateReader) -> list[Deputy]:
 def list_office_validators(genesis: Genesis, state: StateReader) -> list[str]:
     """Return the validators that run or ran the office: the first founder, then any deputies."""
     founders = [validator.party for validator in genesis.validators[:1]]
+    if carried := state.get(FOUNDER, Founder):
+        founders = [carried.name]
     return [*founders, *(deputy.name for deputy in list_takeovers(state))]
 
 

@@ -140,7 +140,7 @@ class Succession(Wire, frozen=True):
     """Genesis hash of that chain."""
     root: Hash
     """Root of the entries that are carried over; see `ledger.succession.carry_over`."""
-    sharing_key: Annotated[int, Meta(ge=1, le=5)]
+    sharing_key: Annotated[int, Meta(ge=1, le=6)]
     """The `SharingKey` that divides the days before the first trading day."""
 
 

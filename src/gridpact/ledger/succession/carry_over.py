@@ -8,38 +8,38 @@ from typing import NamedTuple
 from gridpact.core.codec import encode, sha256, tagged_hash
 from gridpact.core.model import Party, Phase, Role, SlotState
 from gridpact.ledger.kernel import Entry, Namespace, Privacy, owner_of
+from gridpact.ledger.policy.moves import MOVE_PROPOSALS, PAUSE
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.grid_limits import grid_rules_key
 from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.seats import Seats
 from gridpact.ledger.succession.types import HANDOVER, IMPORT, CarriedEntry, CarriedRow
 
 PARTIES = frozenset({"party", "metering"})
 """Namespaces whose entries are in the public body of an import, and not in its payload."""
 _CHAIN_NAMESPACES = frozenset(
     {
-        "rules",
-        "voting",
-        "election",
-        "seats",
-        "proposals",
-        "policy",
-        "policy-proposals",
-        "takeovers",
-        *("witness", "witness-key", "check", "provenance", "notices", "new-points"),
-        *("agreed-vat", "oversight-proposals"),
-        "retired-keys",
-        "bookings",
-        "series",
-        "approvals",
-        "erasure",
-        "endorsement",
-        "participation",
-        "accuracy",
-        HANDOVER,
-        IMPORT,
+        *("rules", "voting", "election", "seats", "retired-keys"),
+        *(
+            "proposals",
+            "policy-proposals",
+            "oversight-proposals",
+            "price-proposals",
+            MOVE_PROPOSALS,
+        ),
+        *("endorsement", "participation", "accuracy"),
+        *(PAUSE, HANDOVER, IMPORT),
     }
 )
 """Namespaces that describe a chain and its validators. They are never carried."""
+_CONSORTIUM_NAMESPACES = frozenset(
+    {
+        *("policy", "agreed-vat", "agreed-prices", "founder", "takeovers", "erasure"),
+        *("witness", "witness-key", "check", "provenance", "notices", "new-points"),
+        *("bookings", "series", "approvals"),
+    }
+)
+"""The partners' decisions and checks, which are carried only if the partners themselves move."""
 _COMMUNITY_NAMESPACES = PARTIES | {
     *("clock", "system", "secret", "account", "booked", "closure", "member-key", "key-requests"),
     *("service", "membership", "standing-instructions", "preference", "power", "ballot"),
@@ -78,38 +78,66 @@ def select_entries(
     namespaces: Mapping[str, Namespace],
     *,
     keeps_market: bool,
+    seats: Seats | None = None,
 ) -> Selection:
-    """Choose the entries that a chain hands over."""
-    founders = {party_key(party.party) for party in genesis.parties}  # the successor has its own
+    """Choose the entries that a chain hands over.
+
+    Args:
+        seats: the validators that move together, or None if the office moves alone.
+    """
+    is_agreed = seats is not None
+    founders = set(map(party_key, list_founders(genesis, seats)))  # the successor has its own
+    dropped = set(_CHAIN_NAMESPACES)
+    if not is_agreed:
+        dropped |= _CONSORTIUM_NAMESPACES
+    if not keeps_market:
+        dropped |= _MARKET_NAMESPACES
+    if any(grid_rules_key(market.market) in entries for market in genesis.markets):
+        dropped |= _ROUTING_NAMESPACES
     carried: list[str] = []
     obstacles: list[str] = []
-    has_grid = any(grid_rules_key(market.market) in entries for market in genesis.markets)
     for key, entry in entries.items():
         name = key.partition("/")[0]
-        if (
-            key in founders
-            or name in _CHAIN_NAMESPACES
-            or (has_grid and name in _ROUTING_NAMESPACES)
-        ):
+        if key in founders or name in dropped:
             continue
-        if not keeps_market and name in _MARKET_NAMESPACES:
-            continue
-        is_open_slot = isinstance(entry.value, SlotState) and entry.value.phase != Phase.FINAL
-        fits = keeps_market or (name in _COMMUNITY_NAMESPACES and not is_open_slot)
-        (carried if fits and may_import(key, entry, namespaces) else obstacles).append(key)
+        fits = keeps_market or _fits_any_market(name, entry)
+        is_carried = fits and may_import(key, entry, namespaces, is_agreed=is_agreed)
+        (carried if is_carried else obstacles).append(key)
     return Selection(sort_keys(carried, namespaces), sorted(obstacles))
 
 
-def may_import(key: str, entry: Entry, namespaces: Mapping[str, Namespace]) -> bool:
+def list_founders(genesis: Genesis, seats: Seats | None) -> list[str]:
+    """Return the parties that are not carried, because the successor's genesis replaces them."""
+    names = [party.party for party in genesis.parties]
+    if seats is None:
+        return names
+    first_validators = {validator.party for validator in genesis.validators}
+    return [*(name for name in names if name not in first_validators), *seats.list_active()]
+
+
+def _fits_any_market(name: str, entry: Entry) -> bool:
+    if name == "slot" and isinstance(entry.value, SlotState):
+        return entry.value.phase == Phase.FINAL
+    return name in _COMMUNITY_NAMESPACES or name in _CONSORTIUM_NAMESPACES
+
+
+def may_import(
+    key: str, entry: Entry, namespaces: Mapping[str, Namespace], *, is_agreed: bool = False
+) -> bool:
     """Return whether a state entry is of a kind that a successor chain may import.
 
-    Validators agree to a genesis file that shows only a root, so the imported entries must grant no
-    privileged roles. Sealed entries other than secrets are excluded because they can describe
-    several members, and erasing one of these members would miss the import transaction.
+    New validators agree to a genesis file that shows only a root, so the imported entries must
+    grant no privileged roles. Sealed entries other than secrets are excluded because they can
+    describe several members, and erasing one of these members would miss the import transaction.
+
+    Args:
+        is_agreed: whether the validators have computed the root from their own ledgers.
     """
     name = key.partition("/")[0]
-    if isinstance(entry.value, Party):
-        return not entry.value.roles & ~_MEMBER_ROLES
+    if name in _CONSORTIUM_NAMESPACES:  # Erasure searches the import of the sealed notices.
+        return is_agreed
+    if name == "party" and isinstance(entry.value, Party):
+        return is_agreed or not entry.value.roles & ~_MEMBER_ROLES
     is_sealed = namespaces[name].privacy is Privacy.SEALED
     return name not in _CHAIN_NAMESPACES and (name == "secret" or not is_sealed)
 

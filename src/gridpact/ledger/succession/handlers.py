@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+
+from msgspec.structs import replace
 
 from gridpact.core.model import Role, Verdict
+from gridpact.ledger.accounts.erasures import ErasureRequest
 from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.days.types import GRID_PRICES, GRID_PRICES_SINCE
-from gridpact.ledger.kernel import Document, Entry, Privacy
+from gridpact.ledger.kernel import Document, Draft, Entry, Privacy
 from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
 from gridpact.ledger.limits.types import SERIES, history_key, requests_key
 from gridpact.ledger.oversight.types import new_points_key, notices_key
+from gridpact.ledger.policy.moves import PAUSE, is_agreed_successor
 from gridpact.ledger.rules.interfaces import Call, KindRule, rules_version
 from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
@@ -39,14 +43,18 @@ from gridpact.ledger.succession.types import (
     PendingImport,
 )
 
+_WHILE_PAUSED = frozenset((Kind.VOTE, Kind.CONFIRM_MOVE, Kind.CANCEL_MOVE))
+
 
 def check_open(entries: Mapping[str, Entry], kind: int) -> Verdict:
-    """Reject all transactions on a frozen chain, and all but imports until its state is imported.
+    """Reject the transactions that would change the state on its way to a successor.
 
-    Rejections: CHAIN_FROZEN, IMPORT_PENDING.
+    Rejections: CHAIN_FROZEN, CHAIN_PAUSED, IMPORT_PENDING.
     """
     if HANDOVER in entries:
         return Verdict.CHAIN_FROZEN
+    if PAUSE in entries and kind not in _WHILE_PAUSED:
+        return Verdict.CHAIN_PAUSED
     if IMPORT in entries and kind != Kind.IMPORT_STATE:
         return Verdict.IMPORT_PENDING
     return Verdict.ACCEPTED
@@ -66,17 +74,25 @@ def freeze(call: Call, body: Freeze, _: None) -> Verdict:
     )
     if obstacles or len(get_seats(rules.genesis, draft).list_connected()) > 1:
         return Verdict.NOT_MOVABLE
-    root = compute_root([(key, entries[key].content()) for key in carried], body.archived)
-    for key in carried:
-        if key != CLOCK and key.partition("/")[0] not in PARTIES:
-            draft.delete(key)
+    hand_over(draft, carried, body.archived)
     # A successor takes no approvals or histories from here, and these entries are personal too.
     limits = history_key(""), requests_key(""), f"{SERIES}/"
     personal = *limits, f"{CHECK}/", new_points_key(""), notices_key("")
     for key in sorted(key for key in entries if key.startswith(personal)):
         draft.delete(key)
-    draft.put(HANDOVER, Handover(root))
     return Verdict.ACCEPTED
+
+
+def hand_over(draft: Draft, carried: Sequence[str], archived: bytes) -> bytes:
+    """Replace the carried entries by their root, which freezes the chain, and return that root."""
+    root = archived
+    for key in reversed(carried):
+        root = compute_root([(key, draft.state.entries[key].content())], root)
+    for key in carried:
+        if key != CLOCK and key.partition("/")[0] not in PARTIES:
+            draft.delete(key)
+    draft.put(HANDOVER, Handover(root))
+    return root
 
 
 def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verdict:
@@ -117,7 +133,10 @@ def _write_entry(call: Call, owner: str, carried: CarriedEntry, *, is_party: boo
     if is_taken or is_party != (key.partition("/")[0] in PARTIES):
         return False
     call.draft.adopt(key, entry)
-    return may_import(key, entry, leaves) and _write_lines(call, owner, carried, entry)
+    if isinstance(entry.value, ErasureRequest):
+        call.draft.put(key, replace(entry.value, height=0))
+    is_allowed = may_import(key, entry, leaves, is_agreed=is_agreed_successor(call.rules.genesis))
+    return is_allowed and _write_lines(call, owner, carried, entry)
 
 
 def _write_row(call: Call, owner: str, row: CarriedRow) -> bool:

@@ -323,7 +323,8 @@ class Mesh:
         hello = await self._wait_for_greeting(connection)
         if hello.version != PROBE_VERSION or self.statuses is None:
             return False
-        status = self.statuses.encode(self.counts.missing.get(peer, ""))
+        ending = b"" if hello.chain == self._hello.chain else self.statuses.ending
+        status = self.statuses.encode(self.counts.missing.get(peer, ""), ending=ending)
         await self._send_last(connection, frame_on(STATUS_CHANNEL, status))
         return True
 

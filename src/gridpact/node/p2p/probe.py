@@ -16,7 +16,7 @@ from gridpact.node.p2p.status import STATUS_CHANNEL, ReceivedStatus, decode_stat
 from gridpact.node.runtime.frames import FrameError, read_frame
 
 TIMEOUT_S = 5.0
-FRAME_BYTES_MAX = 4096
+FRAME_BYTES_MAX = 2**20
 
 
 class ProbeOutcome(Enum):

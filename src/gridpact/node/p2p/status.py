@@ -53,6 +53,8 @@ class Status(msgspec.Struct, frozen=True):
     """The office's public key on its ledger, in hexadecimal; empty if it reports none."""
     wants_reply: bool | None = None
     """Whether it requests the recipient's status; None from a release that never replies."""
+    ending: bytes = b""
+    """See `StatusExchange.ending`; only in the response to a probe from another chain."""
 
 
 class ReceivedStatus(NamedTuple):
@@ -104,6 +106,8 @@ class StatusExchange:
         """Whether this validator reports that it cannot vote."""
         self.office_key = b""
         """The office's public key, from which a former office learns that it was replaced."""
+        self.ending = b""
+        """The last blocks of the predecessor chain, for a peer that still waits for them."""
         self.on_news: Callable[[], None] = lambda: None
         """Called when a connection opens or closes, and when a peer reports a greater height."""
         self._read_height, self._is_pushed = read_height, is_pushed
@@ -128,7 +132,9 @@ class StatusExchange:
         if self._timer is not None:
             self._timer.cancel()
 
-    def encode(self, dial_error: str = "", *, wants_reply: bool = False) -> bytes:
+    def encode(
+        self, dial_error: str = "", *, wants_reply: bool = False, ending: bytes = b""
+    ) -> bytes:
         """Return this validator's present status."""
         wall_ms = int(clock.read_wall_s() * 1000)
         height, origin_ms = self._read_height(), int(_read_origin_s() * 1000)
@@ -142,6 +148,7 @@ class StatusExchange:
             origin_ms,
             self.office_key.hex(),
             wants_reply,
+            ending,
         )
         return msgspec.json.encode(status)
 

@@ -21,10 +21,13 @@ from gridpact.core.files import sync_folder, write_atomically
 from gridpact.core.log import get_logger
 from gridpact.ledger.accounts.erasures import ERASURE_LEAF, ErasureRequest
 from gridpact.ledger.kernel import owner_of
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import party_key
 from gridpact.node.engine.local import LocalEngine
-from gridpact.node.privacy.erasure import delete_rows
+from gridpact.node.privacy.erasure import delete_rows, remove_closed
 from gridpact.node.privacy.personal_data import scan_payloads
 from gridpact.node.storage.errors import store_errors
+from gridpact.node.storage.predecessors import list_predecessors
 from gridpact.node.storage.store import DATABASE, LedgerStore, delete_cache
 from gridpact.node.verification.audit_checkpoint import discard_audit
 
@@ -50,6 +53,16 @@ def read_erased(ledger: Path) -> set[str]:
         return msgspec.json.decode((ledger / ERASED).read_bytes(), type=set[str])
     except (FileNotFoundError, msgspec.MsgspecError):  # a damaged list only repeats the work
         return set()
+
+
+def erase_from_predecessors(ledger: Path, genesis: Genesis, member: str) -> None:
+    """Erase a member whose account is closed from the frozen ledgers that a ledger continues."""
+    for folder in list_predecessors(ledger, genesis):
+        with closing(LedgerStore.open(folder, writable=False)) as frozen:
+            is_known = frozen.encoded_value(party_key(member)) is not None
+        if is_known and member not in (erased := read_erased(folder)):
+            remove_closed(folder, member)
+            write_atomically(folder / ERASED, msgspec.json.encode(sorted({*erased, member})))
 
 
 class Eraser:
@@ -94,13 +107,19 @@ class Eraser:
         heights = _read_heights(store)
         if heights.keys() <= self._erased:
             return False  # the block with the request is executed, but not stored yet
-        if members := heights.keys() - self._deleted:
+        for member in sorted(heights.keys() - self._erased):
+            await asyncio.to_thread(erase_from_predecessors, store.folder, store.genesis, member)
+        # A member that was to be erased before a move has nothing on this ledger.
+        if members := {member for member, height in heights.items() if height} - self._deleted:
             await self._delete(store, members)
         discard_audit(store.folder)
         # The store is truncated first, because a reader that began earlier could refill the cache.
         if store is not self._engine.store or not store.truncate_log(READER_WAIT_MS):
             return False
-        if not await self._purge_log(max(heights.values())) or store is not self._engine.store:
+        last_height = max(heights.values())
+        if (
+            last_height and not await self._purge_log(last_height)
+        ) or store is not self._engine.store:
             return False
         with store_errors(store.folder):
             _delete_copies(store.folder)

@@ -6,6 +6,8 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+import msgspec
+
 from gridpact.core.codec import CodecError, Wire, decode
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Metering, Verdict
@@ -22,7 +24,7 @@ from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.rules.interfaces import nobody
 from gridpact.ledger.rules.keys import closure_key, metering_key
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
-from gridpact.ledger.succession.types import CarriedEntries, ImportState
+from gridpact.ledger.succession.types import CarriedEntries, CarriedEntry, ImportState
 from gridpact.node.storage.rows import StoredTransaction
 from gridpact.node.storage.tables import LedgerTables
 
@@ -96,6 +98,7 @@ def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]
         is_erased = (
             is_own
             or (is_partial and kind in _SHARED_KINDS)
+            or (kind == Kind.IMPORT_STATE and _imports_shared_entry(own, participant))
             or not parties.isdisjoint(_members_in_payload(own))
             or not devices.isdisjoint(_devices_in_payload(own))
             or (kind == Kind.CLEARING and _slot_of(body) in bid_slots)
@@ -124,10 +127,24 @@ def _devices_in_payload(own: OwnTransaction) -> Collection[str]:
     return payload.devices if isinstance(payload, IssuePayload) else ()
 
 
-def _list_imported_devices(own: OwnTransaction) -> list[str]:
+def _list_imported(own: OwnTransaction, namespace: str) -> list[CarriedEntry]:
     payload = _open_payload(own)
-    keys = [item.key for item in payload.entries] if isinstance(payload, CarriedEntries) else []
-    return [key.rpartition("/")[2] for key in keys if key.startswith("device/")]
+    entries = payload.entries if isinstance(payload, CarriedEntries) else []
+    return [item for item in entries if item.key.startswith(f"{namespace}/")]
+
+
+def _list_imported_devices(own: OwnTransaction) -> list[str]:
+    return [item.key.rpartition("/")[2] for item in _list_imported(own, "device")]
+
+
+def _imports_shared_entry(own: OwnTransaction, participant: str) -> bool:
+    """Return whether an import has notices or a seller's contracts that name a participant."""
+    # The bytes are searched, because a rejected import need not be decodable.
+    name = msgspec.msgpack.encode(participant)
+    shared = (
+        item for namespace in ("notices", "supply") for item in _list_imported(own, namespace)
+    )
+    return any(name in item.value for item in shared)
 
 
 def _open_payload(own: OwnTransaction) -> Wire | None:

@@ -1,4 +1,4 @@
-"""The frozen ledgers that a ledger continues. Only the office stores them, next to its ledger."""
+"""The frozen ledgers that a ledger continues. Whoever ran them keeps them beside its ledger."""
 
 from __future__ import annotations
 

@@ -30,6 +30,16 @@ def stream_archive(store: LedgerTables, skipped: Collection[str] = ()) -> Iterat
             yield ArchivedEntry(*row)
 
 
+def stream_archive_by_owner(store: LedgerTables) -> Iterator[ArchivedEntry]:
+    """Yield the archived entries so that those of one owner follow each other."""
+    if not _has_archive(store):
+        return
+    order = "salt = x'', substr(key, instr(key, '/')) DESC, key"
+    for (key,) in store.stream_rows(f"SELECT key FROM {TABLE} ORDER BY {order}"):  # noqa: S608
+        for row in store.stream_rows("SELECT * FROM private_archive WHERE key = ?", key):
+            yield ArchivedEntry(*row)
+
+
 def stream_owned(store: LedgerTables, owner: str) -> Iterator[tuple[str, bytes, bytes]]:
     """Yield key, salt and value of an owner's live and archived entries, unless they are erased."""
     rows = "SELECT key, x'', value FROM state UNION ALL SELECT * FROM private_state"

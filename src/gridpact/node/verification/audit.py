@@ -133,7 +133,7 @@ def audit_predecessors(
     """Replay the frozen ledgers and check their links; return whether one has `expected`."""
     genesis, is_linked = store.genesis, True
     while is_linked and (folder := locate_predecessor(store.folder, genesis)):
-        if not folder.is_dir():  # only the office has it
+        if not folder.is_dir():  # a validator that joined later lacks it
             report.predecessors.append(PredecessorAudit(str(folder), None))
             break
         own = AuditReport()

@@ -17,7 +17,8 @@ def check_link(successor: Genesis, predecessor: LedgerStore) -> Iterator[str]:
     The replays of the two ledgers prove the rest: the predecessor's that its root is that of its
     final state, and the successor's that it imported exactly the entries under that root.
     """
-    link, tip = successor.succession, predecessor.tip()
+    link = successor.succession
+    tip = predecessor.last_filled()  # Validators may prove the freeze with an empty block.
     if link is None or link.chain != genesis_hash(predecessor.genesis):
         yield "it is not the predecessor that its successor's genesis names"
         return

@@ -18,12 +18,12 @@ from gridpact.community.actions.differences import AnswerDifferences
 from gridpact.community.actions.execution import Request, perform
 from gridpact.community.actions.issuance.close import preview
 from gridpact.community.actions.settings_file import parse_settings
-from gridpact.community.actions.succession.plan import require_movable
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.ledger_days import settled_grid_prices
 from gridpact.community.modes.base import Mode
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.settings import example
 from gridpact.community.views.correction_plan import plan_correction
@@ -200,6 +200,6 @@ def test_other_modes_and_implausible_prices_are_rejected(tmp_path, market, price
 
 
 def test_a_move_to_a_market_does_not_silently_end_the_billing(office):
-    require_movable(office)
+    get_mode(office).require_movable()
     with pytest.raises(InputError, match=r"prices\.grid_export"):
-        require_movable(add_prices(office, "grid_export = 8"))
+        get_mode(add_prices(office, "grid_export = 8")).require_movable()

@@ -27,6 +27,7 @@ from tests.support.grid_cases import GRID_BODIES
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_with
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.limit_cases import LIMIT_BODIES
+from tests.support.move_cases import MOVE_BODIES
 from tests.support.oversight_cases import OVERSIGHT_BODIES
 from tests.support.parent_cases import PARENT_BODIES
 from tests.support.path_cases import PATH_BODIES
@@ -229,6 +230,7 @@ def bodies() -> dict[Kind, Wire]:
         *(bench.write("ann", kind, *written) for kind, written in ELECTION_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in LIMIT_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUCCESSION_BODIES.items()),
+        *(bench.write("ann", kind, *written) for kind, written in MOVE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in ERASURE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUPPLY_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in CHAIN_BODIES.items()),

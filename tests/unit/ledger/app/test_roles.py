@@ -37,6 +37,7 @@ from tests.support.ledger_harness import (
 )
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.limit_cases import LIMIT_BODIES
+from tests.support.move_cases import MOVE_BODIES
 from tests.support.oversight_cases import OVERSIGHT_BODIES
 from tests.support.parent_cases import PARENT_BODIES
 from tests.support.path_cases import PATH_BODIES
@@ -184,7 +185,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.SUSPEND_KEY: {Role.OPERATOR},
     Kind.REQUEST_ERASURE: {Role.OPERATOR},
     Kind.CONFIRM_ERASURE: {Role.VALIDATOR},
-    **{kind: {Role.OPERATOR} for kind in SUCCESSION_BODIES},
+    **{kind: {Role.OPERATOR} for kind in (*SUCCESSION_BODIES, Kind.BEGIN_MOVE, Kind.RENAME_POINTS)},
+    **{kind: {Role.VALIDATOR} for kind in (Kind.PROPOSE_MOVE, Kind.CONFIRM_MOVE, Kind.CANCEL_MOVE)},
     **{kind: {Role.MEMBER} for kind in SUPPLY_BODIES},
     # These need a seat instead of a role.
     **{kind: set(Role) for kind in GOVERNANCE_BODIES | SEAT_KEY_BODIES},
@@ -207,7 +209,7 @@ MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
-WRITTEN |= GRID_BODIES
+WRITTEN |= GRID_BODIES | MOVE_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
 WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES | ELECTION_BODIES
 WRITTEN |= PARENT_BODIES | OVERSIGHT_BODIES

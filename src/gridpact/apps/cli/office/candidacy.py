@@ -72,8 +72,11 @@ def join(
     from gridpact.ledger.rules.elections import FIXED
     from gridpact.ledger.rules.witness import list_first_witnesses
     from gridpact.node.candidacy import CANDIDATE, join_network, read_candidate
+    from gridpact.node.membership.layout import GENESIS
     from gridpact.node.replica.folders import read_genesis
 
+    if (folder / CANDIDATE).is_file() and not (folder / GENESIS).exists():
+        _reject_derived_genesis(read_candidate(folder / CANDIDATE).name, genesis)
     is_founder = join_network(folder, genesis, like)
     network = read_genesis(genesis)
     typer.echo(f"chain {genesis_hash(network).hex()}: compare it with the other validators")
@@ -98,3 +101,18 @@ def join(
         )
     if MANAGED not in os.environ:
         typer.echo(f"{folder}: start it with `gridpact node {folder}`")
+
+
+def _reject_derived_genesis(name: str, path: Path) -> None:
+    """Keep an office from importing decisions that its founding partners have never seen."""
+    from gridpact.core.errors import InputError, Problem
+    from gridpact.ledger.policy.moves import is_agreed_successor
+    from gridpact.node.replica.folders import read_genesis
+
+    genesis = read_genesis(path)
+    if is_agreed_successor(genesis) and any(seat.name == name for seat in genesis.seats):
+        text = (
+            f"claims that {name} has voted for a move, but this folder has never joined a network; "
+            "do not use it, and ask to be admitted by proposal under a new name"
+        )
+        raise InputError([Problem(str(path), text)])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import shlex
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Annotated
@@ -88,18 +89,24 @@ def move(
     host: options.Host = "127.0.0.1",
     port: options.Port = 7101,
 ) -> None:
-    """Freeze the ledger, and continue on a new one with another market or with validators.
+    """Freeze the ledger, and continue on a new one with another market, engine or voting.
 
     Members, balances, invoices and numbering are carried over. Prices stay as they are, and so
-    do the slots and readings of a market, unless you give them. Run the command again to finish an
-    interrupted move.
+    do the slots and readings of a market, unless you give them. On validators, the command makes
+    a proposal. Run it again once that is approved, or to finish an interrupted move.
 
     Example: `gridpact community move sonnfeld --market auction --start 2026-12-01`
     """
+    from gridpact.apps.cli.office.consortium_move import move_consortium
+    from gridpact.community.actions.succession.move import read_old_chain
     from gridpact.community.actions.succession.rehearsal import is_copy
-    from gridpact.community.office import is_moving
+    from gridpact.community.office import LEDGER, is_moving
+    from gridpact.node.client.submission import runs_by_itself
 
     given = options.list_given(command)
+    if read_old_chain(folder) or (runs_by_itself(folder / LEDGER) and not is_moving(folder)):
+        move_consortium(command, folder, partial(_read_destination, command))
+        return
     if stop_trading:
         _stop_trading(open_office(folder, command), given)
         return
@@ -216,9 +223,7 @@ def _begin(
     from gridpact.community.actions.succession.move import begin_move, require_idle
     from gridpact.community.actions.succession.plan import plan_move
     from gridpact.community.actions.succession.rehearsal import make_copy, require_copy
-    from gridpact.community.modes.lookup import get_mode
 
-    get_mode(office).require_movable()  # no choice of options would help
     destination = _read_destination(command, office)
     if destination.founding.rehearsal_speed is not None and copy is None:
         require_copy(office)
@@ -254,12 +259,14 @@ def _hand_over(folder: Path, consortium: Consortium, genesis: Genesis, key: Sign
 
 def _read_destination(command: typer.Context, office: Office) -> Destination:
     from gridpact.community.actions.succession.plan import Destination
-    from gridpact.community.settings import SHARING
+    from gridpact.community.modes.lookup import find_mode, get_mode
     from gridpact.ledger.rules.witness import bills_only_files
 
     given, present = options.list_given(command), office.settings.market
     market = command.params["market"] or present
-    if market == SHARING:
+    if market != present:
+        get_mode(office).require_movable()  # no choice of options would help
+    if market != present and not find_mode(market).has_market:
         text = "name the market in which members will trade, such as auction"
         raise InputError([Problem("--market", text)])
     if problems := list(options.check_options(command, market)):
@@ -268,7 +275,8 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
     if "slot_minutes" not in given:
         founding = dataclasses.replace(founding, slot_minutes=office.market.slot_length_s // 60)
     keeps_market = market == present and not given & _MARKET_OPTIONS
-    if keeps_market and founding.consortium.witness:  # A market with devices needs new terms.
+    # With a witness, a market with devices needs new terms.
+    if keeps_market and founding.mode.has_market and founding.consortium.witness:
         keeps_market = bills_only_files(office.view, office.market.market, 0)
     scheme = command.params["certificates"] or ""
     return Destination(founding, keeps_market, scheme, tuple(_list_choices(command)))
@@ -279,7 +287,9 @@ def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[
     from gridpact.community.periods.issue_log import issued_documents
     from gridpact.core.text.amounts import counted
 
-    if destination.keeps_market:
+    if not destination.founding.mode.has_market:
+        yield "the community continues as it is, with its prices and open days"
+    elif destination.keeps_market:
         yield f"{office.market.mechanism} continues with its terms, orders and open slots"
     else:
         yield from options.describe_market(plan.genesis)

@@ -14,6 +14,8 @@ from gridpact.community.actions.backups.copier import follow_records
 from gridpact.community.actions.backups.target_copier import follow_target
 from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import NEXT, unseal_duty_key
+from gridpact.community.actions.succession.participant import follow_move
+from gridpact.community.actions.succession.switch import switch_chain
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line, node_command
 from gridpact.community.restore import MARK
@@ -73,6 +75,8 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         raise InputError([Problem(str(folder), text)])
     del office  # Its entries would stay in memory for as long as the node runs.
     log_as_json()
+    if is_validator:
+        switch_chain(folder)  # A crash may have left the folder without a ledger.
     key = failure = None
     try:
         key = _open_node_key(folder) if has_office else None
@@ -93,13 +97,36 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         return node_key.list_agents(view)
 
     agents = [list_agents] if is_validator or has_office else []
-    service = NodeService(folder, *agents, *([WitnessRoster(folder)] if is_validator else []))
-    with follow_ledger(folder), follow_target(folder):
-        if is_validator:
-            with service.in_background(), follow_records(folder, node_key.refresh):
-                asyncio.run(serve_home(folder, service.list_overdue, metrics))
-        else:
-            asyncio.run(run_until_signal(service.run_forever()))
+    if not is_validator:
+        with follow_ledger(folder), follow_target(folder):
+            asyncio.run(run_until_signal(NodeService(folder, *agents).run_forever()))
+        return
+    while True:
+        service = NodeService(folder, *agents, WitnessRoster(folder))
+        with (
+            follow_ledger(folder),
+            follow_target(folder),
+            service.in_background(),
+            follow_records(folder, node_key.refresh),
+        ):
+            if not asyncio.run(_serve_chain(folder, service, metrics)):
+                return
+        switch_chain(folder)
+        node_key.forget_agents()
+
+
+async def _serve_chain(folder: Path, service: NodeService, metrics: Address | None) -> bool:
+    """Run the validator until a signal arrives or its chain ends; return whether it has ended."""
+    task = asyncio.create_task(serve_home(folder, service.list_overdue, metrics))
+
+    def stop() -> None:
+        task.get_loop().call_soon_threadsafe(task.cancel)
+
+    with follow_move(folder, stop):
+        await asyncio.wait([task])
+    if not task.cancelled():
+        task.result()
+    return task.cancelled()
 
 
 def _report_settings(folder: Path) -> None:

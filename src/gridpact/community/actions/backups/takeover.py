@@ -37,13 +37,14 @@ from gridpact.community.periods.run_log import stop_runs
 from gridpact.community.restore import MARK, confirm_restore, mark_as_backup
 from gridpact.community.views.office_copy import RETIRED, check_target, open_store
 from gridpact.core.errors import StoreError
-from gridpact.core.files import OWNER_ONLY, sync_folder, write_atomically
+from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atomically
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.transactions import Barrier, Kind, RotateKey
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.office_copy.heads import Head
 from gridpact.node.signer.keyfile import SigningKey, unlock
+from gridpact.node.storage.predecessors import PREDECESSORS
 from gridpact.operations.view import read_ledger
 
 STAGING = ".takeover"
@@ -157,6 +158,7 @@ def _install_records(
             # The copy may lack the office's last moments, so the guards of a restore apply.
             mark_as_backup(staging, generation.head.made)
             stop_runs(staging)
+            _merge_predecessors(folder, staging)
             retired = _retire_records(folder, staging)
             for path in sorted(staging.iterdir(), key=lambda path: path.name == SETTINGS):
                 path.rename(folder / path.name)
@@ -168,10 +170,21 @@ def _install_records(
     return generation, retired
 
 
+def _merge_predecessors(folder: Path, staging: Path) -> None:
+    """Add the frozen ledgers that the validator lacks. Its own have had every erasure."""
+    for frozen in staging.glob(f"{PREDECESSORS}/*"):
+        if not (target := folder / PREDECESSORS / frozen.name).exists():
+            make_folder(target.parent)
+            frozen.rename(target)
+            sync_folder(target.parent)
+    shutil.rmtree(staging / PREDECESSORS, ignore_errors=True)
+
+
 def _retire_records(folder: Path, staging: Path) -> Path | None:
     """Move the folder's own records aside, and return their new place if there are any."""
     # A validator keeps its own logins, unless the office's come back.
     names = [*SHARED, MARK, *(name for name in OFFICE_ONLY if (staging / name).exists())]
+    names.remove(PREDECESSORS)
     if not (old := [path for name in names for path in _list_with_journals(folder, name)]):
         return None
     places = (folder / f"{RETIRED}{number}" for number in count(1))

@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from gridpact.community.actions.founding import assign_validators
 from gridpact.community.actions.registration.editing import plan_refresh
 from gridpact.community.actions.registration.update import apply_update
-from gridpact.community.actions.succession.parts import Parts
+from gridpact.community.actions.succession.parts import Parts, import_parts, read_parts, save_part
 from gridpact.community.actions.succession.plan import (
     Destination,
     Plan,
@@ -49,8 +49,8 @@ from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import read_settings
 from gridpact.community.trading.unit_limits import lacks_limits
 from gridpact.community.trading.validators import Consortium, locate_local_validators
-from gridpact.core.codec import decode, encode
-from gridpact.core.errors import InputError, Problem, StoreError, invariant
+from gridpact.core.codec import decode
+from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.files import (
     OWNER_ONLY,
     make_folder,
@@ -59,7 +59,6 @@ from gridpact.core.files import (
     write_durably,
     written_aside,
 )
-from gridpact.core.model import Verdict
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.succession.types import (
@@ -94,16 +93,13 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 _RETIRED, _COMMITTED = MOVE_MARKS
-_FILES, _PARTNERS, _PARTS, _OPTIONS = "files", "validators", "parts", "options"
+_FILES, _PARTNERS, _PARTS, _OPTIONS = "files", "validators", "import", "options"
+_OLD_CHAIN = "old-chain"
 _PSEUDONYMS = "pseudonyms"
 _REPLACEMENT = "replacement"
 """Folder with the node's files for other validators, which supersede the installed ones."""
 _NODE_FILES = (LEDGER, NODE, KNOWN_SEATS, COMETBFT, SIGNER, "*.wal")
 """Files of the office's validator that depend on the genesis, and are deleted if it changes."""
-_IMPORT_S = 120
-_PARTS_AT_ONCE = 8
-"""Import transactions per block, which keeps a block below 2 MB."""
-_IMPORT_ATTEMPTS = 3
 
 
 def require_idle(folder: Path) -> None:
@@ -140,27 +136,57 @@ def _prepare(office: Office, destination: Destination, author: Author) -> Genesi
     files = staging / _FILES
     staging.mkdir(mode=0o700)
     files.mkdir()
-    plan = plan_move(office, destination, files)
+    plan = plan_move(office, destination, files, staging / _PARTS)
     frozen = staging / PREDECESSORS / name_predecessor(office.genesis_hash)
     frozen.parent.mkdir()
     copy_ledger(office.folder / LEDGER, frozen)
     genesis = plan.genesis
     if len(genesis.validators) > 1 and genesis.succession is not None:
         keeps_market = destination.keeps_market
-        pseudonyms, parts = rename_points(office, frozen, author, keeps_market=keeps_market)
+        pseudonyms, roots = rename_points(
+            office, frozen, author, staging / _PARTS, keeps_market=keeps_market
+        )
         write_durably(staging / _PSEUDONYMS, msgspec.json.encode(pseudonyms), OWNER_ONLY)
-        plan = plan._replace(parts=parts)
-        genesis = replace(genesis, succession=replace(genesis.succession, root=parts.root))
+        plan = plan._replace(roots=roots)
+        genesis = replace(genesis, succession=replace(genesis.succession, root=roots.root))
     genesis = replace(genesis, previous=_freeze_copy(office, frozen, destination, plan, author))
     _write_node(files, staging / _PARTNERS, consortium, genesis)
     write_durably(staging / _OPTIONS, msgspec.json.encode(destination.options))
-    mode = (office.folder / SETTINGS).stat().st_mode & 0o777
-    write_durably(files / SETTINGS, plan.settings.encode(), mode)
-    write_durably(staging / _PARTS, encode(plan.parts), OWNER_ONLY)
+    _stage_settings(office, plan.settings)
     for path in staging.rglob("*"):
         if path.is_dir():
             sync_folder(path)
     return genesis
+
+
+def _stage_settings(office: Office, settings: str) -> None:
+    mode = (office.folder / SETTINGS).stat().st_mode & 0o777
+    write_atomically(office.folder / MOVE / _FILES / SETTINGS, settings.encode(), mode)
+
+
+def commit_settings(office: Office, settings: str) -> None:
+    """Close a consortium's office, and store the settings for its node to install."""
+    staging = office.folder / MOVE
+    shutil.rmtree(staging, ignore_errors=True)
+    staging.mkdir(mode=0o700)
+    (staging / _FILES).mkdir()
+    _stage_settings(office, settings)
+    write_atomically(staging / _OLD_CHAIN, office.genesis_hash)
+    write_atomically(staging / _COMMITTED, b"")
+    sync_folder(office.folder)
+
+
+def read_old_chain(folder: Path) -> bytes:
+    """Return the chain that a consortium's office is leaving; empty in any other case."""
+    path = folder / MOVE / _OLD_CHAIN
+    return path.read_bytes() if is_moving(folder) and path.is_file() else b""
+
+
+def discard_move(folder: Path) -> None:
+    """Open the office again after a move that is finished or cancelled."""
+    (folder / MOVE / _COMMITTED).unlink()  # first, since the remaining files need not be complete
+    shutil.rmtree(folder / MOVE)
+    sync_folder(folder)
 
 
 def _write_node(files: Path, partners: Path, consortium: Consortium, genesis: Genesis) -> None:
@@ -196,7 +222,7 @@ def replace_validators(folder: Path, consortium: Consortium, options: Sequence[s
         if not genesis.seats:
             text = "does not apply, because this move has no validators; finish it, and move again"
         raise InputError([Problem("--replace-validators", text)])
-    parts = decode(Parts, (staging / _PARTS).read_bytes()).parts
+    parts = read_parts(_locate_parts(folder), pending.root)
     carried = [item.key for part in parts for item in part.body.parties]
     if problems := list(check_validator_names(consortium, carried)):
         raise InputError(problems)
@@ -215,7 +241,7 @@ def _freeze_copy(
     office: Office, frozen: Path, destination: Destination, plan: Plan, author: Author
 ) -> bytes:
     """Freeze a copy of the ledger, and return the hash of its last block."""
-    body = Freeze(int(destination.keeps_market), plan.parts.archived)
+    body = Freeze(int(destination.keeps_market), plan.roots.archived)
     (verdict,) = send(frozen, [TransactionRequest(author, Kind.FREEZE, body, None)])
     with read_ledger(frozen) as view:
         handover, tip = view.get(HANDOVER, Handover), view.store.tip()
@@ -224,7 +250,7 @@ def _freeze_copy(
             [Problem(str(office.folder), f"the ledger rejected the move: {verdict.name}")]
         )
     invariant(
-        handover.root == plan.parts.root,
+        handover.root == plan.roots.root,
         "the entries that the ledger hands over differ from the plan",
     )
     return tip[1]
@@ -287,10 +313,11 @@ def awaits_validators(folder: Path) -> bool:
 
 def finish_move(folder: Path, key: SigningKey) -> list[str]:
     """Import the carried entries and connect the members; return the remaining manual steps."""
-    _import_parts(folder, Author(OFFICE, key.sign))
+    import_parts(folder / LEDGER, _locate_parts(folder), Author(OFFICE, key.sign))
     office = Office(folder, read_settings(folder / SETTINGS))
     office.read()
     office.finish(key)
+    office.share_witness_key(key)
     remarks = []
     if office.genesis.network and not read_buses(folder):
         command = command_line("members", folder, "FILE")
@@ -309,28 +336,15 @@ def finish_move(folder: Path, key: SigningKey) -> list[str]:
             f"{', '.join(names)} cannot sell yet; enter their power in a column 'plant kW' "
             f"and run `{command}`"
         )
-    (folder / MOVE / _COMMITTED).unlink()  # first, since the remaining files need not be complete
-    shutil.rmtree(folder / MOVE)
-    sync_folder(folder)
+    discard_move(folder)
     return remarks
 
 
-def _import_parts(folder: Path, author: Author) -> None:
-    parts, failures = None, 0
-    while True:
-        with read_ledger(folder / LEDGER) as view:
-            pending = view.get(IMPORT, PendingImport)
-        if pending is None:
-            return
-        parts = parts or decode(Parts, (folder / MOVE / _PARTS).read_bytes()).parts
-        batch = parts[pending.imported : pending.imported + _PARTS_AT_ONCE]
-        written = [
-            TransactionRequest(author, Kind.IMPORT_STATE, part.body, part.payload) for part in batch
-        ]
-        # Validators may still commit the transactions of a killed run, in place of these.
-        if rejections := set(send(folder / LEDGER, written, _IMPORT_S)) - {Verdict.ACCEPTED}:
-            failures += 1
-            if failures == _IMPORT_ATTEMPTS:
-                raise StoreError(
-                    f"{folder}: the ledger rejected the import: {min(rejections).name}"
-                )
+def _locate_parts(folder: Path) -> Path:
+    """Return the folder of the import, into which the file of an earlier release is unpacked."""
+    parts = folder / MOVE / _PARTS
+    if (released := folder / MOVE / "parts").is_file() and not parts.exists():
+        with written_aside(parts) as aside:
+            for part in decode(Parts, released.read_bytes()).parts:
+                save_part(aside, part)
+    return parts

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 _CERTIFICATES = {leaf.name for leaf in CERTIFICATE_LEAVES}
 KEEPS_MARKET = (
     "has green certificates, which only the market that sold them can correct, so its "
-    "market cannot change; keep the market and move only onto validators"
+    "market cannot change; keep the market, and change only how its ledger is run"
 )
 
 
@@ -67,6 +67,8 @@ def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
 def _explain_open_slots(office: Office, days: Sequence[str]) -> str:
     node = node_command(office.folder, office.genesis)
     remedy = f"run `{node}` until they are final, then move"
-    if not (office.folder / STOPPED).exists():
+    if office.genesis.seats:  # The approved proposal has stopped the trading.
+        remedy = "import their readings, and move once they are final"
+    elif not (office.folder / STOPPED).exists():
         remedy = f"run `{command_line('move', office.folder, '--stop-trading')}`, {remedy}"
     return f"has open slots up to {max(days)}, whose orders and contracts cannot move; {remedy}"

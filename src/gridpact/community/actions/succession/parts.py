@@ -2,25 +2,36 @@
 
 from __future__ import annotations
 
-from itertools import groupby
-from typing import TYPE_CHECKING, TypeVar
+import shutil
+from itertools import groupby, islice
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from gridpact.community.creation import LIMITS
-from gridpact.core.codec import Wire, encode
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.codec import Wire, decode, encode
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.files import OWNER_ONLY, sync_folder, write_durably
+from gridpact.core.model import Verdict
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.kernel.key_parts import parse_namespace
+from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.succession.carry_over import PARTIES, commit_to, compute_root
 from gridpact.ledger.succession.types import (
+    IMPORT,
     NOTHING,
     CarriedEntries,
     CarriedEntry,
     CarriedRow,
     ImportState,
+    PendingImport,
 )
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, TransactionRequest
+from gridpact.node.storage.row_streams import stream_archive_by_owner
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from pathlib import Path
 
     from gridpact.ledger.kernel import Entry
     from gridpact.node.storage.store import LedgerStore
@@ -28,6 +39,10 @@ if TYPE_CHECKING:
 _Item = TypeVar("_Item", CarriedEntry, CarriedRow)
 _HEADROOM_BYTES = 1024
 """Space for the rest of an envelope, or for a payload's salt."""
+_IMPORT_S = 120
+_PARTS_AT_ONCE = 8
+"""Import transactions per block, which keeps a block below 2 MB."""
+_IMPORT_ATTEMPTS = 3
 
 
 class Part(Wire, frozen=True):
@@ -38,39 +53,98 @@ class Part(Wire, frozen=True):
 
 
 class Parts(Wire, frozen=True):
-    """All import transactions of a move, in order."""
+    """All import transactions in order, as version 0.4 stored them for an unfinished move."""
+
+    root: bytes
+    archived: bytes
+    parts: list[Part]
+
+
+class Roots(NamedTuple):
+    """The roots of the carried entries."""
 
     root: bytes
     archived: bytes
     """Root hash over the archived entries only, which are imported after the live ones."""
-    parts: list[Part]
 
 
-def divide_entries(store: LedgerStore, entries: Mapping[str, Entry], keys: Sequence[str]) -> Parts:
+def divide_entries(
+    store: LedgerStore, entries: Mapping[str, Entry], keys: Sequence[str], folder: Path | None
+) -> Roots:
     """Pack live and archived ledger entries into import transactions that never mix members.
+
+    Args:
+        folder: is replaced by one file for each transaction; with None, nothing is written.
 
     Raises:
         InputError: a single entry with its lines exceeds a transaction.
     """
-    live = [_add_lines(store, key, entries[key].salt, entries[key].encoded) for key in keys]
-    rows = [
+    if folder is not None:
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(mode=0o700)
+    # Each part names the root of those after it, so they are built from the last.
+    live = (_add_lines(store, k, entries[k].salt, entries[k].encoded) for k in reversed(keys))
+    rows = (
         CarriedRow(
             _add_lines(store, row.key, row.salt, row.value), row.period, row.index, row.erased
         )
-        for row in store.read_archive()
-    ]
-    rows.sort(key=lambda row: _get_owner(row.entry))
-    root, parts = NOTHING, []
-    # Each part names the root of those after it, so they are built from the last.
-    for owner, chunk in reversed([*_fill(rows, lambda row: (_get_owner(row.entry), False))]):
-        parts.append(Part(ImportState(owner, [], root), CarriedEntries([], chunk)))
-        root = compute_root([*map(commit_to, chunk)], root)
+        for row in stream_archive_by_owner(store)
+    )
+    root = NOTHING
+    for owner, chunk in _fill(rows, lambda row: (_get_owner(row.entry), False)):
+        root = save_part(
+            folder, Part(ImportState(owner, [], root), CarriedEntries([], chunk[::-1]))
+        )
     archived = root
-    for owner, items in reversed([*_fill(live, lambda item: (_get_owner(item), _is_party(item)))]):
-        parties, others = (items, []) if _is_party(items[0]) else ([], items)
-        parts.append(Part(ImportState(owner, parties, root), CarriedEntries(others, [])))
-        root = compute_root([*map(commit_to, items)], root)
-    return Parts(root, archived, parts[::-1])
+    for owner, items in _fill(live, lambda item: (_get_owner(item), _is_party(item))):
+        parties, others = (items[::-1], []) if _is_party(items[0]) else ([], items[::-1])
+        root = save_part(
+            folder, Part(ImportState(owner, parties, root), CarriedEntries(others, []))
+        )
+    if folder is not None:
+        sync_folder(folder)
+    return Roots(root, archived)
+
+
+def save_part(folder: Path | None, part: Part) -> bytes:
+    """Store a part under the root that a successor has when it is due, and return that root."""
+    payload = part.payload
+    items: list[CarriedEntry | CarriedRow] = [
+        *part.body.parties,
+        *payload.entries,
+        *payload.archived,
+    ]
+    root = compute_root([*map(commit_to, items)], part.body.rest)
+    if folder is not None:
+        write_durably(folder / root.hex(), encode(part), OWNER_ONLY)
+    return root
+
+
+def read_parts(folder: Path, root: bytes) -> Iterator[Part]:
+    """Yield the stored parts in order, from the one with this root on."""
+    while root != NOTHING:
+        part = decode(Part, (folder / root.hex()).read_bytes())
+        yield part
+        root = part.body.rest
+
+
+def import_parts(ledger: Path, folder: Path, author: Author) -> None:
+    """Send the stored parts that a successor still lacks."""
+    failures = 0
+    while True:
+        with read_ledger(ledger) as view:
+            pending = view.get(IMPORT, PendingImport)
+        if pending is None:
+            return
+        written = [
+            TransactionRequest(author, Kind.IMPORT_STATE, part.body, part.payload)
+            for part in islice(read_parts(folder, pending.root), _PARTS_AT_ONCE)
+        ]
+        # Validators may still commit the transactions of a killed run, in place of these.
+        if rejections := set(send(ledger, written, _IMPORT_S)) - {Verdict.ACCEPTED}:
+            failures += 1
+            if failures == _IMPORT_ATTEMPTS:
+                raise StoreError(f"{ledger}: rejected the import: {min(rejections).name}")
 
 
 def _add_lines(store: LedgerStore, key: str, salt: bytes, value: bytes) -> CarriedEntry:

@@ -20,9 +20,9 @@ from gridpact.community.actions.settings_file import (
     read_settings_text,
 )
 from gridpact.community.actions.succession.obstacles import explain_obstacles
-from gridpact.community.actions.succession.parts import Parts, divide_entries
+from gridpact.community.actions.succession.parts import Roots, divide_entries
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import LEDGER, command_line
+from gridpact.community.office import command_line
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
@@ -32,15 +32,16 @@ from gridpact.ledger.rules.genesis import Genesis, Rehearsal, Succession
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.succession.carry_over import select_entries
 from gridpact.markets.sharing.days.participation import get_sharing_key
-from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.engine.identity import EMBEDDED
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
     from gridpact.community.office import Office
     from gridpact.community.trading.validators import Consortium
+    from gridpact.ledger.kernel import Entry
+    from gridpact.ledger.rules.seats import Seats
 
 _DAY = timedelta(days=1)
 
@@ -64,60 +65,74 @@ class Plan(NamedTuple):
     """The successor's genesis, still without the hash of the freezing block."""
     settings: str
     """New text of the settings file."""
-    parts: Parts
+    roots: Roots
 
 
-def plan_move(office: Office, destination: Destination, files: Path) -> Plan:
-    """Check a move and plan it, without changing the community.
+def plan_move(
+    office: Office, destination: Destination, files: Path, parts: Path | None = None
+) -> Plan:
+    """Check the move of a community on one computer and plan it, without changing the community.
 
     Args:
         files: an empty folder, which receives the copy of a grid model.
+        parts: the folder that receives the import transactions, if they are needed.
 
     Raises:
         InputError: a choice is wrong, or the ledger holds something that cannot be carried.
     """
     require_movable(office)
+    live, keys = select_carried(office, keeps_market=destination.keeps_market)
+    if problems := list(_check_nodes(destination, keys)):
+        raise InputError(problems)
+    genesis, settings = plan_successor(office, destination, files)
+    with office.ledger() as store:
+        roots = divide_entries(store, live, keys, parts)
+    sharing_key = int(get_sharing_key(office.genesis, office.market))
+    genesis = replace(genesis, succession=Succession(office.genesis_hash, roots.root, sharing_key))
+    check_members(office, genesis, settings, live.keys() - keys)
+    return Plan(genesis, settings, roots)
+
+
+def plan_successor(office: Office, destination: Destination, files: Path) -> tuple[Genesis, str]:
+    """Check the choices, and return an unlinked genesis and the settings; see `plan_move`."""
     founding = _inherit_choices(office, destination.founding)
+    problems = list(founding.list_problems())
+    first_day = None if destination.keeps_market else founding.first_day
+    if first_day is not None:
+        problems += [*check_start(office, first_day), *_check_slots(office, founding)]
+    if problems:
+        raise InputError(problems)
+    genesis = _build_successor(office, founding, files, keeps_market=destination.keeps_market)
+    return genesis, edit_market_settings(office, genesis, first_day, destination.certificates)
+
+
+def select_carried(
+    office: Office, *, keeps_market: bool, seats: Seats | None = None
+) -> tuple[dict[str, Entry], list[str]]:
+    """Return the live entries and the carried keys; raise InputError if any is an obstacle."""
     with office.ledger() as store:
         live = dict(store.entries(office.entries.loaded, LEAVES))
     keys, obstacles = select_entries(
-        office.genesis, live, LEAVES, keeps_market=destination.keeps_market
+        office.genesis, live, LEAVES, keeps_market=keeps_market, seats=seats
     )
-    problems = [*founding.list_problems(), *explain_obstacles(office, obstacles)]
-    problems += _check_nodes(destination, founding, keys)
-    if not destination.keeps_market:
-        problems += _check_market(office, founding)
-    if problems:
+    if problems := list(explain_obstacles(office, obstacles)):
         raise InputError(problems)
-    text = read_settings_text(office.folder).text
-    if not destination.keeps_market:
-        text = _edit_top_level(text, _list_setting_changes(office, founding))
-    if destination.certificates:
-        text = _edit_top_level(text, {"certificates": destination.certificates})
-    with office.ledger() as store:
-        parts = divide_entries(store, live, keys)
-    genesis = _build_successor(office, founding, files, keeps_market=destination.keeps_market)
-    sharing_key = int(get_sharing_key(office.genesis, office.market))
-    genesis = replace(genesis, succession=Succession(office.genesis_hash, parts.root, sharing_key))
-    # The members must fit the new market, which is known only by planning their connections.
-    successor = office.with_changes(dict.fromkeys(live.keys() - keys))
+    return live, keys
+
+
+def check_members(office: Office, genesis: Genesis, settings: str, dropped: Iterable[str]) -> None:
+    """Raise InputError unless the members fit the successor, by planning their connections."""
+    successor = office.with_changes(dict.fromkeys(dropped))
     successor.genesis = replace(genesis, network="")
-    plan_refresh(successor.with_settings(parse_settings(text, office.folder)))
-    return Plan(genesis, text, parts)
+    plan_refresh(successor.with_settings(parse_settings(settings, office.folder)))
 
 
-def require_movable(office: Office) -> None:
-    """Raise InputError unless the community is on the embedded engine, with nothing unfinished."""
-    get_mode(office).require_movable()
-    if runs_by_itself(office.folder / LEDGER):
-        text = (
-            "already runs on validators, and cannot move again; see `gridpact validator proposal`"
-        )
-        raise InputError([Problem(str(office.folder), text)])
+def require_movable(office: Office, own_proposal: int = 0) -> None:
+    """Raise InputError if the office or the validators have unfinished business."""
     require_confirmed_restore(office)
     require_issued(office)
     for proposal in list_proposals(office.view):
-        if proposal.is_open(office.now_s()):
+        if proposal.is_open(office.now_s()) and proposal.number != own_proposal:
             text = "is still open and would be lost in the move; withdraw it, or wait until it ends"
             raise InputError([Problem(f"proposal {proposal.number}", text)])
 
@@ -140,10 +155,8 @@ def _inherit_choices(office: Office, founding: Founding) -> Founding:
     )
 
 
-def _check_nodes(
-    destination: Destination, founding: Founding, keys: list[str]
-) -> Iterator[Problem]:
-    consortium = founding.consortium
+def _check_nodes(destination: Destination, keys: list[str]) -> Iterator[Problem]:
+    consortium = destination.founding.consortium
     is_rehearsed = destination.founding.rehearsal_speed is not None
     if destination.keeps_market and consortium.engine == EMBEDDED and not is_rehearsed:
         text = "nothing would change; choose another --market, or add validators"
@@ -158,26 +171,35 @@ def check_validator_names(consortium: Consortium, keys: list[str]) -> Iterator[P
             yield Problem(node.party, "is the name of another party; choose another validator name")
 
 
-def _check_market(office: Office, founding: Founding) -> Iterator[Problem]:
+def check_start(office: Office, first_day: date) -> Iterator[Problem]:
+    """Yield the reasons why a new market cannot start on a day."""
     last_day = max(office.entries.list_days("day", "day-prices"), default=date.min)
-    if founding.first_day is not None and founding.first_day <= last_day:
+    if first_day <= last_day:
         text = f"{last_day} is already settled; choose {last_day + _DAY} or a later day"
         yield Problem("--start", text)
-    minutes = office.market.slot_length_s // 60
-    if founding.slot_minutes != minutes and any(office.entries.list_entries("slot")):
-        text = f"the days that were traded have slots of {minutes} minutes; keep that length"
-        yield Problem("--slot-minutes", text)
     for terms in office.terms.terms[1:]:
-        if terms.first_day > str(founding.first_day):
+        if terms.first_day > str(first_day):
             command = command_line("terms", office.folder)
             text = f"the terms from {terms.first_day} would be lost; replace them with `{command}`"
             yield Problem("--start", text)
 
 
-def _list_setting_changes(office: Office, founding: Founding) -> dict[str, object]:
-    """Return the setting changes for a new market that keep all earlier days billable."""
-    changes = get_mode(office).list_move_settings(founding.first_day or date.max)
-    return {"market": founding.mechanism, **changes}
+def _check_slots(office: Office, founding: Founding) -> Iterator[Problem]:
+    minutes = office.market.slot_length_s // 60
+    if founding.slot_minutes != minutes and any(office.entries.list_entries("slot")):
+        text = f"the days that were traded have slots of {minutes} minutes; keep that length"
+        yield Problem("--slot-minutes", text)
+
+
+def edit_market_settings(
+    office: Office, successor: Genesis, first_day: date | None, certificates: str
+) -> str:
+    """Return the successor's settings, which keep the days before any new market billable."""
+    text = read_settings_text(office.folder).text
+    if first_day is not None:
+        changes = get_mode(office).list_move_settings(first_day)
+        text = _edit_top_level(text, {"market": successor.markets[0].mechanism, **changes})
+    return _edit_top_level(text, {"certificates": certificates}) if certificates else text
 
 
 def _edit_top_level(text: str, changes: dict[str, object]) -> str:
@@ -195,7 +217,9 @@ def _build_successor(
     old, market = office.market, genesis.markets[0]
     if keeps_market:
         rehearsal = genesis.rehearsal and replace(genesis.rehearsal, start_s=office.now_s())
-        genesis = replace(genesis, terms=office.terms.terms[:1], rehearsal=rehearsal)
+        genesis = replace(
+            genesis, terms=office.terms.terms[:1] or genesis.terms, rehearsal=rehearsal
+        )
     if old.mechanism == market.mechanism and not founding.rules:
         market = replace(market, rules=old.rules, scores=old.scores or market.scores)
         market = replace(market, deviations=old.deviations)

@@ -35,6 +35,8 @@ from gridpact.ledger.kernel.key_parts import parse_day
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.ledger.succession.carry_over import select_entries
+from gridpact.ledger.supply.renaming import PointNames, RenamePoints
+from gridpact.ledger.supply.types import Supplies
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.operations.view import read_ledger
@@ -43,16 +45,16 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
 
-    from gridpact.community.actions.succession.parts import Parts
+    from gridpact.community.actions.succession.parts import Roots
     from gridpact.community.office import Office
     from gridpact.ledger.kernel import Entry
     from gridpact.node.client.submitter import Author
 
 
 def rename_points(
-    office: Office, copy: Path, author: Author, *, keeps_market: bool
-) -> tuple[Pseudonyms, Parts]:
-    """Give the metering points pseudonyms on a copy of the ledger; return them and its parts.
+    office: Office, copy: Path, author: Author, parts: Path, *, keeps_market: bool
+) -> tuple[Pseudonyms, Roots]:
+    """Give the metering points pseudonyms on a copy of the ledger, and store its `parts` anew.
 
     Raises:
         InputError: a day cannot be settled again, so its results would keep the numbers.
@@ -60,6 +62,7 @@ def rename_points(
     plain_ids = {name for _, name in _list_point_ids(office.entries.loaded)}
     pseudonyms = Pseudonyms.create(plain_ids)
     tasks = [*_plan_terms(office, pseudonyms), *_plan_readings(office, pseudonyms)]
+    tasks += _plan_contracts(office, pseudonyms)
     tasks += _plan_days(office)
     phase = (office.value(CLOCK, Clock) or Clock(0, [])).phase
     for barrier, first in enumerate(range(0, len(tasks), AT_ONCE), phase + 1):
@@ -75,7 +78,7 @@ def rename_points(
             )
             raise InputError([Problem(left[0], text)])
         keys, _ = select_entries(office.genesis, live, LEAVES, keeps_market=keeps_market)
-        return pseudonyms, divide_entries(view.store, live, keys)
+        return pseudonyms, divide_entries(view.store, live, keys, parts)
 
 
 def _list_point_ids(entries: Mapping[str, Entry]) -> Iterator[tuple[str, str]]:
@@ -83,8 +86,24 @@ def _list_point_ids(entries: Mapping[str, Entry]) -> Iterator[tuple[str, str]]:
     for key, entry in entries.items():
         if isinstance(value := entry.value, Membership):
             yield from ((key, term.meter) for term in value.participations)
+        elif isinstance(value, Supplies):
+            yield from ((key, name) for _, name in _list_contract_points(value))
         elif isinstance(value, DayEnergy | DayMarks | MemberDay):
             yield from ((key, item.point) for item in value.points)
+
+
+def _list_contract_points(supplies: Supplies) -> Iterator[tuple[str, str]]:
+    for contract in supplies.contracts:
+        yield contract.seller, contract.terms.plant
+        if contract.point:
+            yield contract.buyer, contract.point
+
+
+def _plan_contracts(office: Office, pseudonyms: Pseudonyms) -> Iterator[Task]:
+    sellers = office.view.scan("supply/", Supplies).values()
+    for member, name in sorted({pair for item in sellers for pair in _list_contract_points(item)}):
+        names = PointNames([(name, pseudonyms.hide(name))])
+        yield Task(Kind.RENAME_POINTS, RenamePoints(member), names, member)
 
 
 def _plan_terms(office: Office, pseudonyms: Pseudonyms) -> Iterator[Task]:

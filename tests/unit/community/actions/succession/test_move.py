@@ -78,7 +78,7 @@ def require_rejected(folder, text, *options):
 @pytest.mark.parametrize(
     ("text", "options"),
     [
-        ("name the market", ()),
+        ("nothing would change", ()),
         ("is not one of", ("--market", "auktion")),
         ("2025-07-01 is already settled", (*AUCTION, "--start", "2025-07-01")),
         ("has passed", (*AUCTION, "--start", "2025-07-05")),
@@ -118,9 +118,9 @@ def test_the_old_ledger_is_frozen_and_a_backup_needs_it(folder, tmp_path):
 
 
 def test_an_audit_finds_balances_that_differ_from_the_old_ledger(folder, monkeypatch):
-    def swap_balances(store, entries, keys):
+    def swap_balances(store, entries, keys, parts):
         entries["account/m1"], entries["account/m2"] = entries["account/m2"], entries["account/m1"]
-        return divide_entries(store, entries, keys)
+        return divide_entries(store, entries, keys, parts)
 
     monkeypatch.setattr("gridpact.community.actions.succession.plan.divide_entries", swap_balances)
     monkeypatch.setattr(steps, "invariant", lambda *_: None)
@@ -186,7 +186,7 @@ def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, 
             patch.setattr(os, name, copy_before(getattr(os, name)))
         patch.setattr(steps, "send", copy_before(send))
         patch.setattr(Office, "_write", copy_before(Office._write))
-        patch.setattr(steps, "_PARTS_AT_ONCE", 4)
+        patch.setattr("gridpact.community.actions.succession.parts._PARTS_AT_ONCE", 4)
         run("community", "move", folder, *AUCTION)
     assert any(map(is_moving, copies))
     for copy in copies:
