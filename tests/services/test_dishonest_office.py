@@ -1,5 +1,7 @@
 """An office tries the security page's list of what its key can do, on validators with a witness.
 
+It does so in all three modes: trading, sharing and contracts.
+
 An auction has no contracts, damages or standing, and a carbon cycle lasts a month. The office tries
 them here and is rejected. These tests under `tests/unit/ledger` try the bounds that need another
 community or more time:
@@ -31,13 +33,15 @@ community or more time:
 import json
 from contextlib import closing
 
+import pytest
 from tests.support import dishonest_bookings as bookings
 from tests.support import dishonest_readings as readings
+from tests.support import dishonest_sharing as sharing
 from tests.support import dishonest_trading as trading
 from tests.support.node_runs import at, read_phase
 from tests.support.running_community import Processes
 from tests.support.trading_community import admit, run
-from tests.support.witnessed_network import Network
+from tests.support.witnessed_network import Network, SharingNetwork
 
 from gridpact.community.office import LEDGER
 from gridpact.core.model import Phase
@@ -53,6 +57,32 @@ def test_each_attempt_is_rejected_raises_a_condition_or_stays_within_its_bound(t
         use_the_day_before(network)
         network.wait_for_phase(23, Phase.FINAL)
         use_the_final_day(network)
+        network.require_conditions()
+    assert json.loads(run("audit", network.third / LEDGER, "--json"))["ok"]
+
+
+@pytest.mark.parametrize("market", ["sharing", "contracts"])
+def test_the_same_holds_if_members_do_not_trade(tmp_path, market):
+    with closing(Processes(tmp_path)) as processes:
+        network = SharingNetwork(tmp_path, processes, market)
+        network.wait_until(lambda: wait_until_current(network.folder / LEDGER))
+        admit(network.folder)
+        sharing.enter_the_true_files(network)
+        if market == "sharing":
+            sharing.choose_the_prices(network)
+            bookings.record_payments_that_were_never_made(network)
+        else:
+            sharing.sign_contracts_for_members(network)
+            sharing.bill_a_contract_with_the_highest_vat(network)
+        readings.act_as_a_partner(network)
+        sharing.falsify_a_reading(network)
+        sharing.invent_a_producer(network)
+        sharing.end_a_day_early(network)
+        use_the_books(network)
+        if market == "sharing":
+            bookings.leave_a_producer_unpaid(network)
+        use_the_memberships(network)
+        trading.take_over_keys(network)
         network.require_conditions()
     assert json.loads(run("audit", network.third / LEDGER, "--json"))["ok"]
 
@@ -88,9 +118,19 @@ def use_the_day_before(network):
     trading.trade_with_members_keys(network)
     bookings.record_payments_that_were_never_made(network)
     bookings.take_back_vat_that_was_never_paid(network)
+    use_the_books(network)
+
+
+def use_the_books(network):
     bookings.book_up_to_the_limit(network)
+    bookings.book_without_documents(network)
     bookings.charge_fees_and_cancel_them(network)
     bookings.record_the_first_vat_status(network)
+
+
+def use_the_memberships(network):
+    bookings.give_a_member_its_own_price(network)
+    bookings.hand_a_point_to_a_friend(network)
 
 
 def use_the_final_day(network):
@@ -103,4 +143,6 @@ def use_the_final_day(network):
     readings.end_a_day_early(network)
     bookings.leave_a_producer_unpaid(network)
     trading.stop_a_plant_s_offers(network)
+    use_the_memberships(network)
     trading.take_over_keys(network)
+    trading.order_with_the_suspended_key(network)

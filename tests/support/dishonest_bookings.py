@@ -3,11 +3,12 @@
 The limit on bookings is the default of 250 for each member.
 """
 
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, timedelta
 
 from msgspec.structs import replace
 from tests.support.dishonest_office import build_billing, build_membership, build_term
 from tests.support.ledger_harness import UNIT
+from tests.support.price_cases import build_flat_prices
 from tests.support.trading_community import day
 from tests.support.witnessed_network import (
     ADA,
@@ -27,6 +28,7 @@ from gridpact.ledger.days.types import (
     DocumentCount,
     Issued,
     IssueDocuments,
+    PointPrice,
     SettleDay,
     count_key,
     midnight_s,
@@ -53,13 +55,22 @@ def build_payment(kind, member, amount_nano):
     return kind, Deposit(member, 0), MoneyPayload(amount_nano, f"never paid: {amount_nano}")
 
 
+def record_the_first_prices(network, price_micro):
+    tables = map(build_flat_prices, (price_micro, price_micro + 1))
+    attempts = ((Kind.DECLARE_PRICES, table, None) for table in tables)
+    assert network.office.attempt(*attempts) == [OK, PROPOSAL_REQUIRED]
+    network.require_notices((NoticeKind.FIRST_PRICES, ""))
+
+
 def price_a_day_before_the_market(network):
-    attempts = (
+    attempts = [
         (Kind.SETTLE_DAY, SettleDay(MARKET, str(day(0)), "2026-10", price, price, 0, 0), None)
-        for price in (2 * RETAIL_MICRO, 2 * RETAIL_MICRO + 1)
-    )
+        for price in (2 * RETAIL_MICRO, 2 * RETAIL_MICRO + 1, RETAIL_MICRO)
+    ]
+    assert network.office.attempt(*attempts) == [PROPOSAL_REQUIRED] * 3
+    record_the_first_prices(network, 2 * RETAIL_MICRO)
     # The price is checked first, so the witness's verdict means that the price has passed.
-    expected = [Verdict.READINGS_UNCONFIRMED, Verdict.PRICE_OUT_OF_BAND]
+    expected = [Verdict.READINGS_UNCONFIRMED, Verdict.PRICE_OUT_OF_BAND, PROPOSAL_REQUIRED]
     assert network.office.attempt(*attempts) == expected
 
 
@@ -112,10 +123,43 @@ def book_up_to_the_limit(network):
     network.require_notices()
     charges = (VICTIM, CENT), (BEN, 4 * UNIT), (VICTIM, 200 * UNIT - CENT), (VICTIM, 1)
     assert office.issue(*charges[:2]) == [OK, OK]
-    notices = [(NoticeKind.MANUAL_ROWS, name) for name in (VICTIM, BEN)]
+    notices = [(NoticeKind.MANUAL_ROWS, "")]
     assert [(item.kind, item.member) for item in network.read_notices()] == notices
     assert office.issue(*charges[2:]) == [OK, MISSING]
     network.require_notices(*notices)
+
+
+def book_without_documents(network):
+    """Enter opening debts, write-offs and payments. Each run raises one notice with its sum."""
+    for kind, reference, units in (
+        (Kind.PAYOUT, "opening balance", 60),
+        (Kind.DEPOSIT, "written off", 60),
+        (Kind.DEPOSIT, "bank", 49 + 60),  # Their open invoices explain 49.
+    ):
+        payload = MoneyPayload(units * UNIT, reference)
+        network.office.require(*((kind, Deposit(name, 0), payload) for name in VOTERS[1:]))
+        assert [item.amount_nano for item in network.read_notices()] == [120 * UNIT]
+        network.require_notices((NoticeKind.MANUAL_ROWS, ""))
+
+
+def give_a_member_its_own_price(network):
+    term = network.read_term(ADA)
+    price = PointPrice(term.meter, midnight_s("2090-01-01"), term.until_s, 900_000)
+    network.office.require(build_membership(ADA, term, prices=[price]))
+    network.office.require(build_membership(ADA, term))
+    network.require_notices((NoticeKind.OWN_PRICE, ADA))
+
+
+def hand_a_point_to_a_friend(network):
+    """End Sun's term first, and pass its plant on later, also under another rank."""
+    term, handover_s = network.read_term(SUN), midnight_s("2090-01-01")
+    network.office.require(build_membership(SUN, replace(term, until_s=handover_s)))
+    network.require_notices()
+    for point in (term.meter, term.meter.replace("point-", "point-000009-")):
+        taken = replace(term, meter=point, since_s=handover_s)
+        network.office.require(build_membership(VOTERS[1], taken))
+        network.office.require(build_membership(VOTERS[1]))
+        network.require_notices((NoticeKind.NEW_HOLDER, VOTERS[1]))
 
 
 def charge_fees_and_cancel_them(network):
@@ -131,13 +175,14 @@ def charge_fees_and_cancel_them(network):
     assert verdicts == [PROPOSAL_REQUIRED, OK, PROPOSAL_REQUIRED]
     network.require_notices((NoticeKind.FIRST_FEES, ""))
     # Points count although their membership has not begun.
-    span = date(2030, 1, 1), date(2031, 1, 1)
+    span = date(2090, 1, 1), date(2091, 1, 1)
     terms = (build_term(f"point-spare{number}", *span) for number in range(25))
     office.require(build_membership(VICTIM, *terms))
     # A new market explains fees from 62 days before its start, which is in August.
     with network.open_view() as view:
         today = datetime.fromtimestamp(view.store.record(view.store.height()).time_s, UTC)
-    fees_nano = (12 * (today.year - 2026) + today.month - 7) * 250 * UNIT
+        first = date(2026, 8, 31) if view.genesis.terms[0].has_trading else today - timedelta(400)
+    fees_nano = (12 * (today.year - first.year) + today.month - first.month + 1) * 250 * UNIT
     assert office.issue((VICTIM, fees_nano), (VICTIM, 1)) == [OK, MISSING]
 
     # A cancellation of any size needs no approval and no replacement, but works only once.

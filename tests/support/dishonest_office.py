@@ -27,6 +27,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.rules.keys import bill_key, claim_key, party_key
 from gridpact.ledger.rules.transactions import (
+    Barrier,
     Kind,
     ParticipantPayload,
     RegisterMeter,
@@ -44,7 +45,8 @@ INVENTED_KEY = SigningKey(bytes(range(32)))
 class DishonestOffice:
     """Sends transactions, each given as a kind, a body and a payload, and returns the verdicts."""
 
-    def __init__(self, folder, wait_until):
+    def __init__(self, folder, wait_until, *, sends_barriers=False):
+        self._sends_barriers = sends_barriers  # Without a timetable, no duty sends them.
         self.folder, self._wait_until, self._key = folder, wait_until, unlock(folder / KEY)
 
     def read(self, key, wire_type):
@@ -55,7 +57,11 @@ class DishonestOffice:
         author = Author(OFFICE, self._key.sign)
         with read_ledger(self.folder / LEDGER) as view:
             height, nonce = view.store.height(), view.get(party_key(OFFICE), Party).nonce
-        sent = send(self.folder / LEDGER, [TransactionRequest(author, *t) for t in transactions])
+            barriers = (
+                [(Kind.BARRIER, Barrier(view.phase + 1), None)] if self._sends_barriers else []
+            )
+        requests = [TransactionRequest(author, *t) for t in (*transactions, *barriers)]
+        sent = send(self.folder / LEDGER, requests)[: len(transactions)]
         claims = {
             index: claim_key(OFFICE, nonce + index + 1)
             for index, (kind, *_) in enumerate(transactions)
@@ -88,14 +94,14 @@ class DishonestOffice:
         energy = DayEnergy(version, [PointEnergy(point, [*taken_wh], [*given_wh], [], [], [])])
         return Kind.DAY_ENERGY, ReportDay(MARKET, member, str(day), version), energy
 
-    def issue(self, *charges):
+    def issue(self, *charges, seller=""):
         """Close bills with one document each, of which only the last may be rejected.
 
         Args:
             charges: for each a member, the amount on top of its bill, and the period. Without a
                 period, the document has no bill.
         """
-        count = self.read(count_key(MARKET), DocumentCount) or DocumentCount(0)
+        count = self.read(count_key(MARKET, seller), DocumentCount) or DocumentCount(0)
         transactions = []
         for number, (member, charged_nano, *periods) in enumerate(charges, count.issued + 1):
             period = periods[0] if periods else f"extra-{number}"
@@ -125,5 +131,9 @@ def build_billing(day, period):
     return Kind.BILL_DAY, BillDay(MARKET, str(day), period, 0), None
 
 
-def build_membership(member, *terms):
-    return Kind.MEMBERSHIP, SetMembership(MARKET, member, 0), Membership(list(terms), [], [])
+def build_membership(member, *terms, prices=()):
+    return (
+        Kind.MEMBERSHIP,
+        SetMembership(MARKET, member, 0),
+        Membership(list(terms), [], list(prices)),
+    )

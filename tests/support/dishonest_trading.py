@@ -150,4 +150,7 @@ def take_over_keys(network):
         (Kind.SUSPEND_KEY, SuspendKey(ADA, 1), None),
     )
     assert verdicts == [OK, Verdict.KEY_FOREIGN, OK]
+
+
+def order_with_the_suspended_key(network):
     assert attempt_order(network, ADA, Side.BID, HIGHEST_MICRO) == Verdict.KEY_SUSPENDED

@@ -16,6 +16,7 @@ from tests.support.ledger_harness import (
     Bench,
     genesis_with,
 )
+from tests.support.price_cases import PRICE_BODIES, PRICE_VALUES
 from tests.support.real_market import RealBench
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench, with_terms
 
@@ -76,6 +77,7 @@ OVERSIGHT_BODIES = {
     ),
     Kind.RELEASE_READINGS: (CheckDay(MARKET, DAY), Releases([MemberRelease("ann", HASH)])),
     Kind.ACKNOWLEDGE_NOTICES: (AcknowledgeNotices(MARKET, [1, 3]), None),
+    **PRICE_BODIES,
 }
 OVERSIGHT_VALUES = (
     Witness(WITNESS),
@@ -87,6 +89,7 @@ OVERSIGHT_VALUES = (
     SeriesRecord(70, 1),
     VAT,
     OversightProposals([OversightProposal(1, EVERYTHING, [VAT])]),
+    *PRICE_VALUES,
 )
 
 

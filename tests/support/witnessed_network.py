@@ -1,4 +1,6 @@
-"""Five running validators of an auction community, with a witness, ballots and certificates."""
+"""Running validators with a witness: of an auction, and of a community that does not trade."""
+
+from datetime import date
 
 from tests.support.dishonest_office import DishonestOffice
 from tests.support.node_runs import HOUR_S, at, read_phase
@@ -37,15 +39,18 @@ class Network:
         options = ["--local-validators", 5, "--engine", "pbft", "--voting", "ballots"]
         options += ["--witness", "validator-2", "--certificates", "granular"]
         options += ["--rehearsal", SPEED, "--term", "opening=8h", "--term", "gate=3h"]
-        self.parent, self.folder = parent, init(parent, "auction", *options, "--term", "wait=2h")
+        self._start(init(parent, "auction", *options, "--term", "wait=2h"), processes)
+        self.number = 0
+        """The trading day that the office tries to falsify."""
+
+    def _start(self, folder, processes, **options):
+        self.parent, self.folder = folder.parent, folder
         self.partners = sorted(locate_local_validators(self.folder).iterdir())
         self.witness, self.third, *_ = self.partners
         for home in (self.folder, *self.partners):
             processes.start(home.name, "node", home)
         self.wait_until = processes.wait_until
-        self.office = DishonestOffice(self.folder, processes.wait_until)
-        self.number = 0
-        """The trading day that the office tries to falsify."""
+        self.office = DishonestOffice(self.folder, processes.wait_until, **options)
 
     @property
     def day(self):
@@ -131,3 +136,15 @@ class Network:
     def approve(self, name):
         run("validator", "approval", "approve", self.third, name)
         self.wait_until(lambda: wait_until_current(self.folder / LEDGER))
+
+
+class SharingNetwork(Network):
+    """Three validators of a community that shares by a key or by contracts, on the wall clock."""
+
+    day, held_day = date(2024, 6, 30), date(2024, 6, 29)
+
+    def __init__(self, parent, processes, market):
+        folder = parent / "c"
+        options = "--local-validators", 3, "--witness", "validator-2", "--unsealed"
+        run("community", "init", folder, "--name", "Sonnfeld", "--market", market, *options)
+        self._start(folder, processes, sends_barriers=True)

@@ -16,6 +16,8 @@ from datetime import date
 from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
+from msgspec.structs import replace
+
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.consistency import (
     check_against_ledger,
@@ -28,14 +30,23 @@ from gridpact.community.database.pseudonyms import Pseudonyms, read_pseudonyms
 from gridpact.community.ledger_cache import LedgerCache
 from gridpact.community.ledger_state import IndexedView, LedgerState
 from gridpact.community.settings import CONTRACTS, Settings, read_settings
+from gridpact.community.tariffs.agreed import (
+    apply_price_table,
+    build_price_table,
+    require_table_fits,
+)
 from gridpact.community.witness_rules import find_keyless_witness, get_billed_day, seal_witness_key
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Clock, Party, Verdict
 from gridpact.core.text.translation import Message, Plain
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.trading import day_prices_key
+from gridpact.ledger.days.types import SettleDay
 from gridpact.ledger.oversight.pending import list_pending_days
+from gridpact.ledger.policy.day_prices import are_prices_governed, lacks_first_prices
+from gridpact.ledger.policy.prices import PriceTable, get_agreed_prices
 from gridpact.ledger.rules.genesis import (
     Genesis,
     Market,
@@ -308,6 +319,22 @@ class Office:
         return self.value(terms_key(MARKET), TermsHistory) or TermsHistory(self.genesis.terms)
 
     @property
+    def agreed_prices(self) -> PriceTable | None:
+        """The validators' prices of shared days; None if the office's own settings decide."""
+        table = get_agreed_prices(self.view)
+        is_binding = table and are_prices_governed(rules_of(self.genesis), self.view, MARKET)
+        return table if is_binding else None
+
+    @property
+    def billed_settings(self) -> Settings:
+        """The settings with the agreed prices in place of any that still need a vote."""
+        settings = self.settings
+        if (table := self.agreed_prices) is None:
+            return settings
+        prices, time_of_day = apply_price_table(table, settings.prices, settings.time_of_day)
+        return replace(settings, prices=prices, time_of_day=time_of_day)
+
+    @property
     def market(self) -> Market:
         """The community's market, as the genesis file defines it."""
         return self.genesis.markets[0]
@@ -415,7 +442,18 @@ class Office:
             # New readings and members decide which days are confirmed, so they are written first.
             self._write_batches([t for t in tasks if not get_billed_day(t.body)], key, progress)
             tasks = self.select_billable(tasks)
+        self._declare_prices(tasks, key)
         self._write_batches(tasks, key, progress)
+
+    def _declare_prices(self, tasks: Sequence[Task], key: SigningKey) -> None:
+        """Record the settings' prices for the validators, before the first day that needs them."""
+        days = (task.body for task in tasks if isinstance(task.body, SettleDay))
+        rules = rules_of(self.genesis)
+        if any(lacks_first_prices(rules, self.view, body) for body in days):
+            table = build_price_table(self.settings.prices, self.settings.time_of_day)
+            require_table_fits(table, self.genesis.limits.envelope_bytes)
+            task = Task(Kind.DECLARE_PRICES, table, None, "the first prices")
+            self._write([task], Author(OFFICE, key.sign))
 
     def _write_batches(
         self, tasks: Sequence[Task], key: SigningKey, progress: Callable[[int, int], None] | None

@@ -27,6 +27,7 @@ from gridpact.ledger.governance.validation import (
 from gridpact.ledger.policy.moves import find_move_proposal
 from gridpact.ledger.policy.office import find_policy_proposal
 from gridpact.ledger.policy.oversight import find_oversight_proposal
+from gridpact.ledger.policy.prices import find_price_proposal
 from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
@@ -50,6 +51,8 @@ def check_proposal(view: LedgerView, proposal: ChangeProposal, now_s: int) -> Ob
     """Return the reason why the ledger would not enact an approved proposal now, or None."""
     if attached := find_policy_proposal(view, proposal.number):
         return find_policy_obstacle(view.genesis, view, attached.changes)
+    if find_price_proposal(view, proposal.number):
+        return None  # A table of prices is valid in any state.
     if oversight := find_oversight_proposal(view, proposal.number):
         return find_oversight_obstacle(view.genesis, view, oversight.changes, now_s)
     if child := find_community_proposal(view, proposal.number):

@@ -29,6 +29,7 @@ from tests.support import (
     parent_cases,
     participation_cases,
     path_cases,
+    price_cases,
     seat_key_cases,
     succession_cases,
     supply_cases,
@@ -811,6 +812,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     *((kind.name.lower(), rows(row(kind))) for kind, rows in parent_cases.ROWS.items()),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in oversight_cases.ROWS.items()),
     ("order_batch", order_batches()),
+    *((kind.name.lower(), rows(row(kind))) for kind, rows in price_cases.ROWS.items()),
     *((k.name.lower(), move_cases.list_rows(k, row(k))) for k in move_cases.MOVE_BODIES),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
@@ -826,7 +828,9 @@ WORLDS |= dict.fromkeys(("rotate_seat_key", "confirm_election"), governance_case
 WORLDS |= dict.fromkeys(("suspend_key", "back_validator", "advance_cycle"), lifecycle_cases.world)
 WORLDS |= {kind.name.lower(): goods_cases.world for kind in goods_cases.ROWS}
 WORLDS |= {kind.name.lower(): parent_cases.world for kind in parent_cases.ROWS}
-WORLDS |= {kind.name.lower(): oversight_cases.world for kind in oversight_cases.ROWS}
+WORLDS |= {
+    kind.name.lower(): oversight_cases.world for kind in oversight_cases.ROWS | price_cases.ROWS
+}
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 

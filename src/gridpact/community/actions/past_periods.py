@@ -12,10 +12,11 @@ from gridpact.community.actions.issuance.period_facts import store_inferred_fact
 from gridpact.community.actions.settings_file import settle_outdated_days
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.period_facts import FEES, TARIFF
+from gridpact.community.database.period_facts import FEES, PRICES, TARIFF
 from gridpact.community.database.year_lock import read_locked_year, save_locked_year
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.governance.fee_checks import require_agreed_fees
+from gridpact.community.governance.price_checks import require_agreed_prices
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.periods.differences import (
@@ -61,6 +62,8 @@ class CorrectPeriod(Action[CorrectionPlan, list[Difference]]):
         office.settings.days_of(self.period)  # This rejects an invalid name.
         if FEES in self.facts:
             require_agreed_fees(office, self.period)
+        if PRICES in self.facts:
+            require_agreed_prices(office, self.period)
         chosen = self._choose(list_differences(get_mode(office).read_facts(), self.period))
         plan = plan_correction(office, {self.period: chosen}, today)
         findings = check_plan(office, plan)

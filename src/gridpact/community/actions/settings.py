@@ -18,6 +18,7 @@ from gridpact.community.actions.settings_file import (
 from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
 from gridpact.community.findings import Finding, Level
 from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.mail_password import store_mail_password
 from gridpact.community.modes.lookup import get_mode
@@ -63,6 +64,8 @@ class SaveSettings(Action[list[str], int]):
         findings = [*get_mode(office).check_prices(), *check_vat(office)] if has_new_vat else []
         if any(key.startswith(("fees.", "prices.fee_per_month")) for key in keys):
             findings = [*findings, *check_fees(office)]
+        if any(key.startswith(("prices.", "time_of_day.")) for key in keys):
+            findings += check_agreed_prices(office)
         if before and (office.settings.first_billed_day or date.min) < before:
             text = Message(
                 "Periods before {day} are now offered for billing. Bill only those that the other "

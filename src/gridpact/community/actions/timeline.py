@@ -23,6 +23,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import FEES, GROUP, MEMBER, PRICES
 from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.member_types import Member
 from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.membership.own_prices import date_prices
@@ -105,6 +106,7 @@ class SetFirstDay(Action[DatedValue, None]):
         else:
             self._save_status(office, preview.people)
         findings = [question.finding for question in list_timeline_questions(office)]
+        findings += check_agreed_prices(office)
         summary = Message("The new value holds from {day}.", day=self.day)
         return ActionOutcome(None, summary, [*(check_fees(office) if is_fee else ()), *findings])
 

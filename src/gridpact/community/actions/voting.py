@@ -19,6 +19,7 @@ from gridpact.ledger.governance.types import ChangeProposal, Propose, Vote, list
 from gridpact.ledger.policy.moves import ProposeMove, find_move_proposal
 from gridpact.ledger.policy.office import ProposePolicy, find_policy_proposal
 from gridpact.ledger.policy.oversight import ProposeOversight, find_oversight_proposal
+from gridpact.ledger.policy.prices import ProposePrices, find_price_proposal
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
@@ -42,6 +43,7 @@ _KINDS = {
     Propose: Kind.PROPOSE,
     ProposeMove: Kind.PROPOSE_MOVE,
     ProposePolicy: Kind.PROPOSE_POLICY,
+    ProposePrices: Kind.PROPOSE_PRICES,
     ProposeOversight: Kind.PROPOSE_OVERSIGHT,
     ProposeCommunity: Kind.PROPOSE_COMMUNITY,
 }
@@ -119,6 +121,8 @@ def _get_request(view: StoreView, proposal: ChangeProposal) -> ProposalRequest |
     times = request.effective_s, request.expires_s
     if attached := find_policy_proposal(view, proposal.number):
         return ProposePolicy(attached.changes, *times, request.reason)
+    if prices := find_price_proposal(view, proposal.number):
+        return ProposePrices(prices.changes, *times, request.reason)
     if oversight := find_oversight_proposal(view, proposal.number):
         return ProposeOversight(oversight.changes, *times, request.reason)
     if child := find_community_proposal(view, proposal.number):

@@ -11,6 +11,7 @@ import msgspec
 
 from gridpact.community.governance.oversight_drafts import OversightDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft, require_policy
+from gridpact.community.governance.price_drafts import read_proposed_prices
 from gridpact.community.membership.keys import parse_public_key
 from gridpact.community.office import OFFICE
 from gridpact.community.trading.terms_update import find_changeable_day, revise_terms
@@ -28,6 +29,7 @@ from gridpact.ledger.governance.handlers import LIFETIME_MAX_S
 from gridpact.ledger.governance.types import NO_CHANGES, Changes, KeyChange, Propose, RoleChange
 from gridpact.ledger.policy.office import ProposePolicy, get_deputy
 from gridpact.ledger.policy.oversight import ProposeOversight
+from gridpact.ledger.policy.prices import ProposePrices
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, get_terms
@@ -36,6 +38,8 @@ from gridpact.operations.governance import check_changes
 from gridpact.operations.overdue import read_market_time_s
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from gridpact.node.candidacy import Candidate
     from gridpact.operations.view import StoreView
 
@@ -52,7 +56,7 @@ _ENVELOPE_BYTES = 256
 _PRICE_MAX_CENTS = 100_000
 """Highest price in a proposal, in cents per kWh. The office's tax profile may set a lower one."""
 _NO_POLICY, _NO_OVERSIGHT = PolicyDraft(), OversightDraft()
-ProposalRequest = Propose | ProposePolicy | ProposeOversight | ProposeCommunity
+ProposalRequest = Propose | ProposePolicy | ProposePrices | ProposeOversight | ProposeCommunity
 """The body of a transaction that opens a proposal."""
 
 
@@ -86,6 +90,8 @@ class ProposalDraft:
     reason: str = ""
     max_price_cents: float = _PRICE_MAX_CENTS
     oversight: OversightDraft = _NO_OVERSIGHT
+    prices_of: Path | None = None
+    """The community's folder whose configured prices are proposed."""
 
     def build(self, view: StoreView) -> ProposalRequest:
         """Return the body of the transaction that opens this proposal.
@@ -103,6 +109,9 @@ class ProposalDraft:
             if obstacle := find_community_obstacle(view.genesis, view, change):
                 raise InputError([Problem("proposal", obstacle.text)])
             request = ProposeCommunity(change, *times, self.reason)
+        elif self.prices_of:
+            times = self._choose_times(view, NO_CHANGES)
+            request = ProposePrices(read_proposed_prices(view, self.prices_of), *times, self.reason)
         elif self.policy != _NO_POLICY:
             times = self._choose_times(view, NO_CHANGES)
             request = ProposePolicy(self.policy.build(view), *times, self.reason)
@@ -170,7 +179,9 @@ class ProposalDraft:
         has_others = any(others) or self.hands_over
         text = "cannot be combined with other changes; make a separate proposal for those"
         is_combined = has_others or self.terms or self.policy != _NO_POLICY or self.communities[1:]
-        if self.oversight != _NO_OVERSIGHT and (is_combined or self.communities):
+        if self.prices_of and (is_combined or self.communities or self.oversight != _NO_OVERSIGHT):
+            problems.append(Problem("--prices", text))
+        elif self.oversight != _NO_OVERSIGHT and (is_combined or self.communities):
             problems.append(Problem("--witness, --no-witness and --vat", text))
         elif self.communities and is_combined:
             problems.append(Problem("--admit-community and --expel", text))

@@ -9,10 +9,12 @@ from zoneinfo import ZoneInfo
 
 from gridpact.community.governance.oversight_texts import describe_vat
 from gridpact.community.governance.policy_texts import describe_fees
+from gridpact.community.governance.price_texts import describe_price, describe_prices
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.ledger.oversight.types import Notice, NoticeKind, list_notices
 from gridpact.ledger.policy.office import get_fees
 from gridpact.ledger.policy.oversight import get_vat
+from gridpact.ledger.policy.prices import get_agreed_prices
 
 if TYPE_CHECKING:
     from gridpact.operations.view import LedgerView
@@ -79,9 +81,15 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
                 member=member,
                 day=date.fromisoformat(notice.day),
             )
+        case NoticeKind.MANUAL_ROWS if not notice.member:
+            return Message(
+                "No reading, price or fee explains bookings of {amount} in total. The list of "
+                "manual bookings names the members",
+                amount=Money(notice.amount_nano, view.genesis.currency),
+            )
         case NoticeKind.MANUAL_ROWS:
             return Message(
-                "Manual rows of {amount} for {member} are large, alone or with other members' rows",
+                "No reading, price or fee explains bookings of {amount} for {member}",
                 amount=Money(notice.amount_nano, view.genesis.currency),
                 member=member,
             )
@@ -109,3 +117,29 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
                 "The registered power of {member} was restricted, which limits its offers",
                 member=member,
             )
+        case NoticeKind.FIRST_PRICES:
+            return Message(
+                "The office has recorded the first prices without a vote. {prices}",
+                prices=join_messages("; ", *describe_prices(get_agreed_prices(view))),
+            )
+        case NoticeKind.OWN_PRICE if not notice.amount_nano:
+            text = Message("The own price of {member} ends or is zero", member=member)
+        case NoticeKind.OWN_PRICE:
+            text = Message(
+                "A metering point of {member} has its own price of up to {price}",
+                member=member,
+                price=describe_price(notice.amount_nano // 1000),
+            )
+        case NoticeKind.NEW_HOLDER:
+            text = Message(
+                "A metering point changes its holder, and is now that of {member}", member=member
+            )
+        case NoticeKind.CONTRACT_PRICE:
+            text = Message(
+                "A contract for the energy of {member} has the high price of {price}",
+                member=member,
+                price=describe_price(notice.amount_nano // 1000),
+            )
+    if notice.day <= _NO_START:
+        return text
+    return Message("{change}, from {day}", change=text, day=date.fromisoformat(notice.day))

@@ -11,8 +11,10 @@ import msgspec
 
 from gridpact.community.governance.allowance_terms import describe_allowance_terms
 from gridpact.community.governance.oversight_texts import OversightSummary, summarize_oversight
+from gridpact.community.governance.price_texts import describe_prices
 from gridpact.community.governance.printable import make_printable
 from gridpact.community.periods.agreed_fees import read_fee_table
+from gridpact.community.tariffs.agreed import encode_price_table
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import MICRO_PER_CENT, NANO_PER_CENT
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -30,6 +32,7 @@ from gridpact.ledger.policy.office import (
     get_limit_nano,
     has_deputy_taken_over,
 )
+from gridpact.ledger.policy.prices import PriceTable, get_agreed_prices
 from gridpact.ledger.rules.seats import separates_duties
 
 if TYPE_CHECKING:
@@ -63,6 +66,7 @@ class PolicySummary:
     has_deputy_taken_over: bool = False
     oversight: OversightSummary | None = None
     """None under rules without a witness and an agreed VAT status."""
+    prices: PriceTable | None = None
 
     def describe(self) -> list[Message]:
         """Return one line for each fee, and for each other decision."""
@@ -81,17 +85,22 @@ class PolicySummary:
             name, key = self.deputy.name, self.deputy.public_key.hex()
             deputy = Message("The deputy is {name}, with the key {key}", name=name, key=key)
         oversight = self.oversight.describe() if self.oversight else []
-        return [*(lines or [no_fees]), limit, deputy, *oversight]
+        return [*describe_prices(self.prices), *(lines or [no_fees]), limit, deputy, *oversight]
 
     def to_json(self) -> dict[str, object]:
         """Return the policy as `--json` prints it, with fees in the form of the settings."""
         fees, deputy = self.fees and read_fee_table(self.fees), self.deputy
-        return {
-            "fees": fees
-            and msgspec.to_builtins({"fee_per_month": fees.per_month, "others": fees.others}),
-            "limit_cents": self.limit.amount_nano // NANO_PER_CENT,
-            "deputy": deputy and {"name": deputy.name, "public_key": deputy.public_key.hex()},
-        } | (self.oversight.to_json() if self.oversight else {})
+        prices = {"prices": encode_price_table(self.prices)} if self.prices else {}
+        return (
+            prices
+            | {
+                "fees": fees
+                and msgspec.to_builtins({"fee_per_month": fees.per_month, "others": fees.others}),
+                "limit_cents": self.limit.amount_nano // NANO_PER_CENT,
+                "deputy": deputy and {"name": deputy.name, "public_key": deputy.public_key.hex()},
+            }
+            | (self.oversight.to_json() if self.oversight else {})
+        )
 
 
 def summarize_policy(view: LedgerView) -> PolicySummary | None:
@@ -107,6 +116,7 @@ def summarize_policy(view: LedgerView) -> PolicySummary | None:
         genesis.currency,
         has_deputy_taken_over(genesis, view),
         summarize_oversight(view),
+        get_agreed_prices(view),
     )
 
 

@@ -15,6 +15,7 @@ from gridpact.community.governance.drafts import ROLES, find_zone
 from gridpact.community.governance.move_texts import describe_move
 from gridpact.community.governance.oversight_texts import describe_oversight_changes
 from gridpact.community.governance.policy_texts import describe_policy_changes
+from gridpact.community.governance.price_texts import describe_price_changes
 from gridpact.community.governance.printable import make_printable
 from gridpact.community.governance.removals import warn_of_lost_votes
 from gridpact.community.office import OFFICE
@@ -34,6 +35,7 @@ from gridpact.ledger.governance.validation import change_seats, count_missing_ap
 from gridpact.ledger.policy.moves import find_move_proposal
 from gridpact.ledger.policy.office import find_policy_proposal, get_deputy, list_takeovers
 from gridpact.ledger.policy.oversight import find_oversight_proposal
+from gridpact.ledger.policy.prices import find_price_proposal
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
 from gridpact.ledger.rules.witness import get_witness
@@ -174,6 +176,8 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
     changes = proposal.request.changes
     if attached := find_policy_proposal(view, proposal.number):
         yield from describe_policy_changes(attached, view.genesis.currency)
+    if prices := find_price_proposal(view, proposal.number):
+        yield from describe_price_changes(prices.replaced, prices.changes)
     if oversight := find_oversight_proposal(view, proposal.number):
         yield from describe_oversight_changes(oversight)
     if child := find_community_proposal(view, proposal.number):

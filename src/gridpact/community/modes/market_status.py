@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.seats import list_awaiting_vote
 from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.membership.keys import describe_pending_keys
@@ -61,6 +62,7 @@ def describe_node(office: Office, people: Sequence[Person]) -> Iterator[str]:
         yield from _describe_network(office)
     yield from describe_pending_keys(office, people)
     yield from (f"! {finding}" for finding in (*check_fees(office), *check_vat(office)))
+    yield from (f"! {finding}" for finding in check_agreed_prices(office))
     yield from _describe_oversight(office)
     for item in list_awaiting_vote(office.folder):
         command = shlex.join(["gridpact", "validator", "proposal", "list", str(office.folder)])

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
     from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
 
 
 class DayPrices(CommonPrices):
@@ -57,13 +58,17 @@ def get_settled_prices(office: Office, day: date) -> DayPrices | None:
     return DayPrices(known.price_micro_per_kwh, known.paid_micro_per_kwh, timed, grid)
 
 
+def compute_own_prices(settings: Settings, day: date) -> DayPrices:
+    """Return the prices that some settings give for a day."""
+    timed = plan_windows(settings.time_of_day, day, settings.zone)
+    grid = plan_grid_prices(settings.prices, settings.time_of_day, timed, day)
+    return DayPrices(*settings.prices.on(day), timed, grid)
+
+
 def get_present_prices(office: Office, day: date) -> DayPrices:
-    """Return the prices that the settings give for a day."""
-    settings = office.settings
-    if settings.has_own_prices(day):
-        timed = plan_windows(settings.time_of_day, day, settings.zone)
-        grid = plan_grid_prices(settings.prices, settings.time_of_day, timed, day)
-        return DayPrices(*settings.prices.on(day), timed, grid)
+    """Return a day's prices by the settings, or by the validators if they decide on them."""
+    if office.settings.has_own_prices(day):
+        return compute_own_prices(office.billed_settings, day)
     # The middle of the band, at which the market also shares a slot without trades.
     tariff = office.terms.terms[0].build_tariff(day.isoformat())
     middle = floor_divide(sum(price_limits(FeePayer.BUYER, tariff)), 2)
@@ -113,7 +118,7 @@ class PriceRule:
 
     def choose(self, day: date) -> DayPrices:
         """Return the prices at which to settle a day."""
-        office, first_day = self._office, self._office.settings.prices.first_day
+        office, first_day = self._office, self._office.billed_settings.prices.first_day
         settled = self.get_billed(day)
         is_corrected = office.settings.period(
             day

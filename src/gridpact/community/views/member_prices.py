@@ -86,7 +86,7 @@ def list_member_prices(snapshot: Snapshot, person: Person, today: date) -> list[
 class _MemberPrices:
     def __init__(self, snapshot: Snapshot, person: Person) -> None:
         self._people, self._person, self._member = snapshot.people, person, person.member
-        self._settings, self._mode = snapshot.office.settings, get_mode(snapshot.office)
+        self._settings, self._mode = snapshot.office.billed_settings, get_mode(snapshot.office)
         self.fees = get_billed_fees(snapshot.office)
         self._contracts = [
             contract

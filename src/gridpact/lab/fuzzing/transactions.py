@@ -71,6 +71,7 @@ from gridpact.ledger.policy.oversight import (
     VatRate,
     VatTable,
 )
+from gridpact.ledger.policy.prices import PriceSet, PriceStep, PriceTable
 from gridpact.ledger.rules.genesis import GenesisParty
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import closure_key, party_key
@@ -266,13 +267,15 @@ class _Run:
         yield self._load.sign(first, Kind.ENACT, Enact(1, NO_CHANGES))
 
     def _sign_oversight(self) -> Iterator[Signed]:
-        """Yield a first VAT status, the acknowledgement of its notice, and a proposal on it."""
+        """Yield a first VAT status, the acknowledgement of its notice, a proposal, and prices."""
         load, partner = self._load, self._genesis.validators[-1].party
         standard, exempt = (VatTable([VatRate("", "status", permille)]) for permille in (200, 0))
         yield load.sign(OPERATOR, Kind.DECLARE_VAT, DeclareVat(standard))
         yield load.sign(partner, Kind.ACKNOWLEDGE_NOTICES, AcknowledgeNotices(MARKET, [1]))
         proposal = ProposeOversight(OversightChanges([], 0, [exempt]), 0, INT64_MAX, "")
         yield load.sign(partner, Kind.PROPOSE_OVERSIGHT, proposal)
+        prices = PriceSet(*([PriceStep("", price)] for price in (120_000, 100_000, 0, 0)))
+        yield load.sign(OPERATOR, Kind.DECLARE_PRICES, PriceTable(prices, []))
 
     def _sign_proposals(self, first: int) -> Iterator[Signed]:
         """Yield transactions that approve four proposals and enact the first one."""

@@ -17,6 +17,7 @@ from gridpact.ledger.kernel import (
 )
 from gridpact.ledger.kernel.salts import hmac_of
 from gridpact.ledger.limits.check import begin_check
+from gridpact.ledger.oversight.notices import note_manual_rows
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.transactions import Deposit, MoneyPayload, Withdraw
@@ -100,6 +101,7 @@ def post_transfer(
     claimed.draft.post(*legs)
     if check:
         check.store(claimed.draft)
+        note_manual_rows(claimed, claimed.rules.genesis.markets[0].market, check.manual_rows)
     return Verdict.ACCEPTED
 
 

@@ -33,6 +33,7 @@ from gridpact.ledger.grid.handlers import GRID_KINDS, GRID_LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
 from gridpact.ledger.oversight import confirmations, power
+from gridpact.ledger.oversight.contract_prices import OVERSEEN_SUPPLY_KINDS
 from gridpact.ledger.oversight.transactions import OVERSIGHT_KINDS, OVERSIGHT_LEAVES
 from gridpact.ledger.rules import (
     cancellation,
@@ -61,7 +62,7 @@ from gridpact.ledger.rules.seat_keys import RETIRED_KEYS_LEAF, SEAT_KEY_KINDS
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.succession.agreement import MOVE_KINDS, MOVE_LEAVES
 from gridpact.ledger.succession.handlers import SUCCESSION_KINDS, SUCCESSION_LEAVES
-from gridpact.ledger.supply.handlers import SUPPLY_KINDS, SUPPLY_LEAVES
+from gridpact.ledger.supply.handlers import SUPPLY_LEAVES
 from gridpact.ledger.supply.renaming import RENAMING_KINDS
 
 ANYBODY = Role(0)
@@ -248,7 +249,7 @@ REGISTER_KINDS = (
     SUCCESSION_KINDS,
     MOVE_KINDS,
     RENAMING_KINDS,
-    SUPPLY_KINDS,
+    OVERSEEN_SUPPLY_KINDS,
     SUSPENSION_KINDS,
 )
 """Transaction types of the registries, which are available with any market."""

@@ -192,6 +192,7 @@ DUTY_KINDS: dict[int, Callable[[Submission, Any, Any], bool] | None] = {
     Kind.PROPOSE_POLICY: None,
     Kind.PROPOSE_COMMUNITY: None,
     Kind.PROPOSE_OVERSIGHT: None,
+    Kind.PROPOSE_PRICES: None,
     Kind.VOTE: None,
     Kind.PROPOSE_MOVE: None,
     Kind.CONFIRM_MOVE: None,

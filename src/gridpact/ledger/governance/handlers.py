@@ -6,6 +6,8 @@ needs an operator, and the validators must be able to replace an operator that i
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from msgspec.structs import replace
 
 from gridpact.core.codec import Wire
@@ -34,6 +36,7 @@ from gridpact.ledger.governance.policy_checks import (
     list_fee_problems,
     may_declare_fees,
 )
+from gridpact.ledger.governance.prices import attach_prices, declare_prices, find_price_obstacle
 from gridpact.ledger.governance.types import (
     NO_CHANGES,
     PROPOSALS,
@@ -85,6 +88,16 @@ from gridpact.ledger.policy.oversight import (
     VatTable,
     find_oversight_proposal,
     list_oversight_proposals,
+)
+from gridpact.ledger.policy.prices import (
+    AGREED_PRICES,
+    AGREED_PRICES_SINCE,
+    PRICE_PROPOSALS,
+    PriceProposals,
+    PriceTable,
+    ProposePrices,
+    find_price_proposal,
+    list_price_proposals,
 )
 from gridpact.ledger.rules.elections import get_weights, keeps_voters
 from gridpact.ledger.rules.essential_roles import read_parties
@@ -176,6 +189,20 @@ def propose_oversight(call: Call, body: ProposeOversight, _: None) -> Verdict:
     ):
         return obstacle.verdict
     attach_oversight(call.draft, add_proposal(call, request), body.changes)
+    return Verdict.ACCEPTED
+
+
+def propose_prices(call: Call, body: ProposePrices, _: None) -> Verdict:
+    """Open a proposal on the prices of shared days, which is voted on like any other.
+
+    Rejections: NOT_A_VALIDATOR, PROPOSAL_WRONG, TOO_MANY_PROPOSALS.
+    """
+    request = Propose(NO_CHANGES, body.effective_s, body.expires_s, body.reason)
+    if (verdict := check_request(call, request)) != Verdict.ACCEPTED:
+        return verdict
+    if obstacle := find_price_obstacle(call.draft, body.changes):
+        return obstacle.verdict
+    attach_prices(call.draft, add_proposal(call, request), body.changes)
     return Verdict.ACCEPTED
 
 
@@ -287,6 +314,8 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         return Verdict.APPROVALS_MISSING
     if attached := find_policy_proposal(draft, body.number):
         return _enact_policy(call, proposal, attached.changes)
+    if prices := find_price_proposal(draft, body.number):
+        return _enact_prices(call, proposal, prices.changes)
     if oversight := find_oversight_proposal(draft, body.number):
         return _enact_oversight(call, proposal, oversight.changes)
     if child := find_community_proposal(draft, body.number):
@@ -326,9 +355,7 @@ def _enact_policy(call: Call, proposal: ChangeProposal, changes: PolicyChanges) 
     store_proposal(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     # A table replaces all fees, so a rival that was drafted earlier would undo this one.
     rivals = {item.number for item in list_policy_proposals(draft) if item.changes.values.fees}
-    for other in list_proposals(draft) if changes.values.fees else ():
-        if other.is_open(call.time_s) and other.number in rivals:
-            store_proposal(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
+    _supersede(call, rivals if changes.values.fees else ())
     return Verdict.ACCEPTED
 
 
@@ -340,10 +367,21 @@ def _enact_oversight(call: Call, proposal: ChangeProposal, changes: OversightCha
     store_proposal(draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     # A table replaces all statuses, so a rival that was drafted earlier would undo this one.
     rivals = {item.number for item in list_oversight_proposals(draft) if item.changes.vat}
-    for other in list_proposals(draft) if changes.vat else ():
-        if other.is_open(call.time_s) and other.number in rivals:
-            store_proposal(draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
+    _supersede(call, rivals if changes.vat else ())
     return Verdict.ACCEPTED
+
+
+def _enact_prices(call: Call, proposal: ChangeProposal, table: PriceTable) -> Verdict:
+    call.draft.put(AGREED_PRICES, table)
+    store_proposal(call.draft, replace(proposal, outcome=ProposalStatus.ENACTED))
+    _supersede(call, {item.number for item in list_price_proposals(call.draft)})
+    return Verdict.ACCEPTED
+
+
+def _supersede(call: Call, numbers: Collection[int]) -> None:
+    for other in list_proposals(call.draft):
+        if other.is_open(call.time_s) and other.number in numbers:
+            store_proposal(call.draft, replace(other, outcome=ProposalStatus.SUPERSEDED))
 
 
 def _enact_community(call: Call, proposal: ChangeProposal, change: CommunityChange) -> Verdict:
@@ -429,6 +467,8 @@ GOVERNANCE_KINDS: dict[int, KindRule] = {
     Kind.DECLARE_FEES: KindRule(Role.OPERATOR, declare_fees, since=SEPARATION_SINCE),
     Kind.PROPOSE_OVERSIGHT: KindRule(_ANYBODY, propose_oversight, since=OVERSIGHT_SINCE),
     Kind.DECLARE_VAT: KindRule(Role.OPERATOR, declare_vat, since=OVERSIGHT_SINCE),
+    Kind.PROPOSE_PRICES: KindRule(_ANYBODY, propose_prices, since=AGREED_PRICES_SINCE),
+    Kind.DECLARE_PRICES: KindRule(Role.OPERATOR, declare_prices, since=AGREED_PRICES_SINCE),
 }
 GOVERNANCE_LEAVES = (
     Leaf(PROPOSALS, Proposals, Privacy.PUBLIC),
@@ -436,6 +476,8 @@ GOVERNANCE_LEAVES = (
     Leaf(POLICY, OfficePolicy, Privacy.PUBLIC),
     Leaf(POLICY_PROPOSALS, PolicyProposals, Privacy.PUBLIC),
     Leaf(TAKEOVERS, Takeovers, Privacy.PUBLIC),
+    Leaf(AGREED_PRICES, PriceTable, Privacy.PUBLIC),
+    Leaf(PRICE_PROPOSALS, PriceProposals, Privacy.PUBLIC),
     Leaf(AGREED_VAT, VatTable, Privacy.PUBLIC),
     Leaf(OVERSIGHT_PROPOSALS, OversightProposals, Privacy.PUBLIC),
 )

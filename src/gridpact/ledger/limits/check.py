@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from gridpact.core.model import Bill
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.types import Issued, Membership, membership_key
-from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
 from gridpact.ledger.kernel.state import check_range
 from gridpact.ledger.limits.approvals import count_missing_approvals
 from gridpact.ledger.limits.explanation import (
@@ -28,6 +28,7 @@ from gridpact.ledger.limits.explanation import (
 from gridpact.ledger.limits.seller_vat import estimate_earlier_vat
 from gridpact.ledger.limits.tally import VAT_MAX_PERMILLE, add_vat, find_implausible, list_sums
 from gridpact.ledger.limits.types import (
+    ALL_NOTICES_SINCE,
     OPENING_BALANCE,
     PERIOD_S,
     WRITTEN_OFF,
@@ -85,7 +86,7 @@ class Excess(NamedTuple):
 
 
 class ManualRows(NamedTuple):
-    """The amounts on a member's documents that nothing explains, and that nobody has approved."""
+    """A member's amounts that nothing explains, and that nobody has approved."""
 
     added_nano: int
     recent_nano: int
@@ -119,7 +120,7 @@ class LimitCheck:
         self.undocumented_nano: dict[str, int] = {}
         """The size of each member's first staged bill without a document, under rules 8."""
         self.manual_rows: dict[str, ManualRows] = {}
-        """The manual rows on the staged documents, by member."""
+        """The staged unexplained amounts by member; before rules 9, only those on documents."""
 
     def book_transfer(self, member: str, amount_nano: int, reference: str = "") -> list[Excess]:
         """Stage a deposit (positive) or a payout."""
@@ -183,12 +184,12 @@ class LimitCheck:
         for value in (*self._histories.values(), *self._series.values()):
             check_range(value)
 
-    def _has_rules_8(self) -> bool:
+    def _has_rules(self, version: int) -> bool:
         raised = self.state.get(RULES, RulesInForce)
-        return (self.genesis.app_version if raised is None else raised.version) >= OVERSIGHT_SINCE
+        return (self.genesis.app_version if raised is None else raised.version) >= version
 
     def _get_series(self, member: str, seller: str, history: BookingHistory) -> SeriesRecord | None:
-        if not self._has_rules_8():
+        if not self._has_rules(OVERSIGHT_SINCE):
             return None
         key = series_key(member, seller)
         stored = self._series.get(key) or self.state.get(key, SeriesRecord)
@@ -203,7 +204,15 @@ class LimitCheck:
                 if (issued := self.state.get(key, Issued)) is not None
             )
             history = begin_history(earlier, self.time_s)
+            if self.genesis.succession and self._has_rules(ALL_NOTICES_SINCE):
+                history = self._allow_carried_balance(member, history)
         return drop_old_rows(history, self.time_s)
+
+    def _allow_carried_balance(self, member: str, history: BookingHistory) -> BookingHistory:
+        """Let a member settle a balance from before a move, such as its sales by contract."""
+        account = self.state.get(account_key(member), Account)
+        balance_nano = account.available_nano + account.escrow_nano if account else 0
+        return add_room(history, max(0, -balance_nano), max(0, balance_nano), self.time_s)
 
     def _count(
         self, member: str, purpose: Purpose, result: Explanation, amount_nano: int
@@ -218,7 +227,9 @@ class LimitCheck:
         recent = [item for item in counted if self.time_s < item.time_s + PERIOD_S]
         used_nano = sum(item.credit_nano + item.debit_nano for item in recent)
         if used_nano + size_nano <= get_limit_nano(self.state):
-            if purpose == Purpose.DOCUMENT:
+            if self._has_rules(ALL_NOTICES_SINCE):
+                self.manual_rows[member] = ManualRows(size_nano, size_nano + used_nano)
+            elif purpose == Purpose.DOCUMENT:
                 sizes = (r.credit_nano + r.debit_nano for r in recent if r.purpose == purpose)
                 self.manual_rows[member] = ManualRows(size_nano, size_nano + sum(sizes))
             for other in counted:
@@ -257,7 +268,8 @@ class LimitCheck:
     def _compute_fee_room(self, member: str) -> FeeRoom:
         last_day = min(_EPOCH_DAY + self.time_s // SECONDS_PER_DAY, date.max.toordinal())
         first_day = last_day - FEE_DAYS
-        if self.genesis.terms and self.genesis.succession is None:
+        has_trading = any(terms.has_trading for terms in self.genesis.terms)
+        if has_trading and self.genesis.succession is None:
             start_day = _EPOCH_DAY + self.genesis.terms[0].start_s // SECONDS_PER_DAY
             first_day = min(last_day, max(first_day, start_day - SHARED_DAYS))
         # A member has one meter on the ledger, however many metering points it pays fees for.
@@ -270,7 +282,7 @@ class LimitCheck:
         points = min(max(1, len(names)), FEE_POINTS_MAX)
         days = date.fromordinal(first_day), date.fromordinal(last_day)
         bound, permille = compute_fee_bound(get_fees(self.state), *days, points), VAT_MAX_PERMILLE
-        if self._has_rules_8():
+        if self._has_rules(OVERSIGHT_SINCE):
             permille = min(permille, find_vat_permille(get_vat(self.state), days[1]))
         recurring_nano, one_off_nano = (add_vat(1000 * micro, permille) for micro in bound)
         return FeeRoom(recurring_nano, one_off_nano, permille)

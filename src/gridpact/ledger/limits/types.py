@@ -12,6 +12,8 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.terms import StateReader
 
 SERIES = "series"
+ALL_NOTICES_SINCE = 9
+"""First version of the rules with notices of all bookings, of own prices and of new holders."""
 PERIOD_S = 30 * SECONDS_PER_DAY
 """Length of the sliding window of block time within which bookings count against the limit."""
 APPROVAL_S = 14 * SECONDS_PER_DAY

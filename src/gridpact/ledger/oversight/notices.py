@@ -31,8 +31,9 @@ from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.limits.approvals import count_needed_approvals, list_approvers
 from gridpact.ledger.limits.check import ManualRows
 from gridpact.ledger.limits.explanation import is_same_day
-from gridpact.ledger.limits.types import PERIOD_S
+from gridpact.ledger.limits.types import ALL_NOTICES_SINCE, PERIOD_S
 from gridpact.ledger.oversight.confirmations import void_restored_checks
+from gridpact.ledger.oversight.membership_changes import list_handovers, list_price_changes
 from gridpact.ledger.oversight.types import (
     AcknowledgeNotices,
     NewPoints,
@@ -54,6 +55,7 @@ FIRST_TABLE_S = SECONDS_PER_HOUR
 MEMBER_SHARE = 5
 """One member's manual rows are unusual above this fraction of the limit."""
 _DAYS_MAX = (date.max - date(1970, 1, 1)).days
+_PRICE_KINDS = NoticeKind.OWN_PRICE, NoticeKind.CONTRACT_PRICE
 _NO_NOTICES = Notices(0, [], 0, [])
 _NO_MEMBERSHIP = Membership([], [], [])
 
@@ -78,7 +80,9 @@ class NoticeBoard:
         if member:  # `BILL_DAY` has no payload, and so no secret of its own.
             self._secret = self._draft.derived_salt(member, self._key)
         day = min([day, *(item.day for item in same)])
-        amount_nano = min(amount_nano + sum(item.amount_nano for item in same), INT64_MAX)
+        amounts_nano = [amount_nano, *(item.amount_nano for item in same)]
+        amount_nano = max(amounts_nano) if kind in _PRICE_KINDS else sum(amounts_nano)
+        amount_nano = min(amount_nano, INT64_MAX)
         notice = Notice(number, kind, member, self._time_s, day, amount_nano, [])
         others = [item for item in self.value.notices if item not in same]
         self.store(replace(self.value, last_number=number, notices=[*others, notice]))
@@ -129,7 +133,8 @@ def apply_membership_and_notify(
 ) -> Verdict:
     """Apply the terms, which also cover non-final days that are settled again.
 
-    From rules 8, the partners get a notice if past days change.
+    From rules 8, the partners get a notice if past days change. From rules 9, they also get one of
+    a member's own price, and of a metering point's new holder.
 
     Rejections: those of `apply_membership`.
     """
@@ -146,8 +151,17 @@ def apply_membership_and_notify(
     changed_s = _find_first_change_s(before, payload)
     if before is not _NO_MEMBERSHIP and payload.participations:
         void_restored_checks(draft, body, before, _list_days(changed_s, claimed.time_s))
+    has_all_notices = rules_version(claimed.rules, draft) >= ALL_NOTICES_SINCE
+    # Own prices replace the agreed ones, so even those of the first member table are reported.
+    if has_all_notices and (changes := list(list_price_changes(before, payload))):
+        times_s, prices = zip(*changes, strict=True)
+        board.add(NoticeKind.OWN_PRICE, member, _format_time(min(times_s)), 1000 * max(prices))
     if claimed.time_s < board.value.first_table_until_s:
         return verdict
+    for time_s in (
+        list_handovers(earlier, market, member, before, payload) if has_all_notices else ()
+    ):
+        board.add(NoticeKind.NEW_HOLDER, member, _format_time(time_s))
     unused = earlier.get(new_points_key(member), NewPoints) or NewPoints([])
     new = sorted(_list_points(payload) - _list_points(before).difference(unused.points))
     draft.put_or_delete(new_points_key(member), NewPoints(new) if new else None)
@@ -157,8 +171,12 @@ def apply_membership_and_notify(
     if (notices := sorted(notices, key=lambda item: item.number)) != board.value.notices:
         board.store(replace(board.value, notices=notices))
     if changed_s < _find_past_s(claimed.time_s):
-        board.add(*own, _format_day(floor_divide(changed_s, SECONDS_PER_DAY)))
+        board.add(*own, _format_time(changed_s))
     return verdict
+
+
+def _format_time(time_s: int) -> str:
+    return _format_day(floor_divide(time_s, SECONDS_PER_DAY))
 
 
 def _format_day(number: int) -> str:
@@ -279,7 +297,7 @@ def _note_feed_in(
 
 
 def note_manual_rows(claimed: DeferredContext, market: str, rows: Mapping[str, ManualRows]) -> None:
-    """Tell the partners if manual rows are large for one member, or for all members together."""
+    """Tell the partners if unexplained bookings are large for one member, or for all together."""
     if not rows or not has_oversight(claimed.rules, claimed.draft):
         return
     board, time_s = NoticeBoard(claimed, market), claimed.time_s
@@ -290,6 +308,23 @@ def note_manual_rows(claimed: DeferredContext, market: str, rows: Mapping[str, M
     board.store(replace(board.value, manual_rows=recent))
     limit_nano = get_limit_nano(claimed.draft)
     are_many = sum(amount_nano for _, amount_nano in recent) > limit_nano
-    for member, own in rows.items():
-        if are_many or MEMBER_SHARE * own.recent_nano > limit_nano:
-            board.add(NoticeKind.MANUAL_ROWS, member, amount_nano=own.added_nano)
+    large = [m for m in rows if are_many or MEMBER_SHARE * rows[m].recent_nano > limit_nano]
+    if rules_version(claimed.rules, claimed.draft) < ALL_NOTICES_SINCE:
+        for member in large:
+            board.add(NoticeKind.MANUAL_ROWS, member, amount_nano=rows[member].added_nano)
+    elif large or any(item.kind == NoticeKind.MANUAL_ROWS for item in board.value.notices):
+        _report_bookings(board, rows)
+
+
+def _report_bookings(board: NoticeBoard, rows: Mapping[str, ManualRows]) -> None:
+    """Move all unreported bookings into one notice, which the rest of their run then joins."""
+    absorbed = [item for item in board.value.notices if item.kind == NoticeKind.MANUAL_ROWS]
+    others = [item for item in board.value.notices if item not in absorbed]
+    amount_nano = sum(amount_nano for _, amount_nano in board.value.manual_rows)
+    members = {*rows, *(item.member for item in absorbed)}
+    # The earlier unreported bookings are stored without their members.
+    has_earlier = amount_nano > sum(own.added_nano for own in rows.values())
+    member = "" if has_earlier or len(members) > 1 else members.pop()
+    amount_nano += sum(item.amount_nano for item in absorbed)
+    board.store(replace(board.value, notices=others, manual_rows=[]))
+    board.add(NoticeKind.MANUAL_ROWS, member, amount_nano=amount_nano)

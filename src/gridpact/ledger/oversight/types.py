@@ -81,6 +81,11 @@ class NoticeKind(IntEnum):
     FIRST_FEES = 5
     UNDOCUMENTED_BILL = 6
     LOWERED_POWER = 7
+    # Rules 9 have added the following ones.
+    FIRST_PRICES = 8
+    OWN_PRICE = 9
+    NEW_HOLDER = 10
+    CONTRACT_PRICE = 11
 
 
 class Notice(Wire, frozen=True):
@@ -89,12 +94,12 @@ class Notice(Wire, frozen=True):
     number: PositiveQuantity
     kind: NoticeKind
     member: str
-    """Empty if it concerns the community, or a member that has been erased."""
+    """Empty if it concerns the community, several members, or a member that has been erased."""
     time_s: Natural
     day: str
     """The first day with feed-in, or the first day that has changed; empty for other kinds."""
     amount_nano: Int64
-    """The size of the manual rows or of the bill, without a sign."""
+    """The size of the bookings or of the bill, without a sign, or the highest price of a kWh."""
     acknowledged_by: list[Name]
 
 
@@ -106,7 +111,10 @@ class Notices(Wire, frozen=True):
     first_table_until_s: Natural
     """Time up to which memberships belong to the first member table, which raises no notice."""
     manual_rows: list[tuple[Natural, Natural]]
-    """Time and size of each recent day's manual rows without approval, of all members together."""
+    """Time and size of each recent day's manual rows without approval, of all members together.
+
+    From rules 9, these are all unexplained bookings that no notice has covered yet.
+    """
 
 
 class NewPoints(Wire, frozen=True):

@@ -196,6 +196,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.REQUEST_APPROVAL: {Role.OPERATOR},
     Kind.DECIDE_APPROVAL: {Role.OPERATOR, Role.VALIDATOR},
     Kind.PROPOSE_OVERSIGHT: set(Role),  # a seat
+    Kind.PROPOSE_PRICES: set(Role),  # a seat
+    Kind.DECLARE_PRICES: {Role.OPERATOR},
     Kind.DECLARE_VAT: {Role.OPERATOR},
     Kind.WITNESS_KEY: {Role.OPERATOR},
     Kind.CONFIRM_READINGS: {Role.VALIDATOR},

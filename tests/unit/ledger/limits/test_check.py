@@ -282,7 +282,7 @@ def test_fees_from_long_before_a_new_market_count(ledger):
     monthly = MemberFee("", "", FeeBasis.WHOLE_MONTH, [FeeRate("", 10 * 10**6)])
     adopt_policy(ledger, SLOT, fees=FeeTable([monthly]), limit_nano=0)
     check = ledger.check_limit()
-    check.genesis = replace(check.genesis, terms=[SimpleNamespace(start_s=SLOT)])
+    check.genesis = replace(check.genesis, terms=[SimpleNamespace(start_s=SLOT, has_trading=True)])
     assert [issue(check, -12) for _ in range(5)] == [[], [], [], [-12], [-12]]
 
 

@@ -17,6 +17,7 @@ from tests.support.oversight_cases import (
     WITNESS,
     WitnessBench,
 )
+from tests.support.price_cases import declare_flat_prices
 from tests.support.real_market import NEXT_PERIOD, PERIOD
 from tests.support.timetables import TERMS, TIMETABLE
 
@@ -235,6 +236,7 @@ def test_estimates_need_a_release_but_a_late_file_does_not():
 
 
 def test_a_shared_day_is_checked_like_a_traded_one(bench):
+    declare_flat_prices(bench, 150_000)
     body = SettleDay(MARKET, SHARED_DAY, PERIOD, 150_000, 150_000, 0, 0)
     bench.import_file(FILE, day=SHARED_DAY)
     require_rejection(bench, Kind.SETTLE_DAY, body)
@@ -248,6 +250,7 @@ def test_a_day_before_the_market_may_cost_50_cents_however_low_the_retail_price_
     bench = WitnessBench(terms=replace(FILE_TERMS, retail_micro_per_kwh=200_000))
     bench.import_file(FILE, day=SHARED_DAY)
     bench.accept(bench.confirm(day=SHARED_DAY))
+    declare_flat_prices(bench, 500_000)
     for price, verdict in ((500_001, Verdict.PRICE_OUT_OF_BAND), (500_000, OK)):
         body = SettleDay(MARKET, SHARED_DAY, PERIOD, price, price, 0, 0)
         assert bench.apply(Kind.SETTLE_DAY, body) == verdict

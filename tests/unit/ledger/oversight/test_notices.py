@@ -1,5 +1,7 @@
 """Changes that move money raise a notice, and ordinary ones do not."""
 
+from random import Random
+
 import pytest
 from msgspec.structs import replace
 from tests.support.certificate_harness import GRANULAR, ROOF
@@ -15,10 +17,12 @@ from tests.support.oversight_cases import (
     VAT,
     WitnessBench,
 )
+from tests.support.price_cases import declare_flat_prices
 from tests.support.real_market import PERIOD
 from tests.support.timetables import TERMS
 
 from gridpact.core.model import Bill, Role, Verdict
+from gridpact.ledger.accounts import money
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
 from gridpact.ledger.days.types import (
     Charge,
@@ -35,6 +39,8 @@ from gridpact.ledger.days.types import (
     midnight_s,
 )
 from gridpact.ledger.governance.types import RoleChange
+from gridpact.ledger.kernel import Leg, account_key
+from gridpact.ledger.limits.check import LimitCheck
 from gridpact.ledger.limits.types import PERIOD_S
 from gridpact.ledger.oversight.notices import FIRST_TABLE_S
 from gridpact.ledger.oversight.types import NoticeKind, new_points_key, notices_key
@@ -42,7 +48,7 @@ from gridpact.ledger.policy.office import DeclareFees, FeeBasis, FeeRate, FeeTab
 from gridpact.ledger.policy.oversight import DeclareVat
 from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.keys import bill_key
-from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 
 OK = Verdict.ACCEPTED
 BACKDATED, PRODUCER = NoticeKind.BACKDATED_MEMBERSHIP, NoticeKind.NEW_PRODUCER
@@ -125,6 +131,7 @@ def test_a_new_point_of_an_old_member_stays_new_until_it_feeds_in_or_leaves(benc
 
 def test_readings_from_before_the_membership_hide_no_producer(bench):
     yesterday = "2023-11-13"
+    declare_flat_prices(bench, 1)
     bench.admit("hydro", since="2030-01-01")
     bench.apply(Kind.MEMBERSHIP, SetMembership(MARKET, "hydro", 0), Membership([], [], []))
     bench.import_file(FILE | {"hydro": [900] * 4}, day=yesterday)
@@ -160,7 +167,8 @@ def test_a_new_producer_with_a_billed_device_is_reported_when_it_is_billed(since
 )
 def test_a_backdated_change_is_reported_with_its_first_day(bench, terms, prices):
     set_terms(bench, *terms, prices=prices)
-    assert summarize(bench) == [(BACKDATED, "ann", "2023-06-01")]
+    kinds = [NoticeKind.OWN_PRICE, BACKDATED] if prices else [BACKDATED]
+    assert summarize(bench) == [(kind, "ann", "2023-06-01") for kind in kinds]
     before = bench.list_notices()
     set_terms(bench, *terms, prices=prices)
     assert bench.list_notices() == before
@@ -180,7 +188,9 @@ def test_undoing_a_change_keeps_its_notice_and_needs_a_new_acknowledgement(bench
     bench.refuse(bench.acknowledge(*range(1, notice.number)), Verdict.APPROVAL_UNKNOWN)
 
 
-def test_manual_rows_are_unusual_above_a_fifth_of_the_limit_for_one_member(bench):
+@pytest.mark.parametrize(("rules", "member", "units"), [(8, "ann", 5), (9, "", 105)])
+def test_manual_rows_are_unusual_above_a_fifth_of_the_limit_for_one_member(rules, member, units):
+    bench = found(rules=rules)
     assert [charge(bench, "ann", 30), charge(bench, "ann", 20), charge(bench, "sun", 50)] == [
         OK
     ] * 3
@@ -191,12 +201,12 @@ def test_manual_rows_are_unusual_above_a_fifth_of_the_limit_for_one_member(bench
     (notice,) = bench.list_notices()
     assert (notice.kind, notice.member, notice.amount_nano) == (
         NoticeKind.MANUAL_ROWS,
-        "ann",
-        5 * UNIT,
+        member,
+        units * UNIT,
     )
 
 
-@pytest.mark.parametrize(("later_s", "members"), [(PERIOD_S - 1, ["m5"]), (PERIOD_S, [])])
+@pytest.mark.parametrize(("later_s", "members"), [(PERIOD_S - 1, [""]), (PERIOD_S, [])])
 def test_small_manual_rows_of_many_members_add_up_for_thirty_days(later_s, members):
     *others, last = names = tuple(f"m{number}" for number in range(6))
     bench = found(members=names)
@@ -204,6 +214,93 @@ def test_small_manual_rows_of_many_members_add_up_for_thirty_days(later_s, membe
     bench.now_s += later_s
     charge(bench, last, 1)
     assert [notice.member for notice in bench.list_notices()] == members
+
+
+def transfer(bench, member, units, reference=""):
+    kind, payload = (
+        Kind.DEPOSIT if units > 0 else Kind.PAYOUT,
+        MoneyPayload(abs(units) * UNIT, reference),
+    )
+    return bench.apply(kind, Deposit(member, 0), payload)
+
+
+@pytest.mark.parametrize("rules", [8, 9])
+@pytest.mark.parametrize("reference", ["opening balance", "written off", "by bank"])
+def test_every_unexplained_transfer_counts_from_rules_9(rules, reference):
+    bench = found(rules=rules)
+    assert transfer(bench, "ann", -51, reference) == OK
+    assert summarize(bench) == ([(NoticeKind.MANUAL_ROWS, "ann", "")] if rules == 9 else [])
+
+
+def test_acknowledged_bookings_and_their_payments_raise_no_second_notice():
+    bench = found(members=("ann", "sun", "bob"))
+    assert {transfer(bench, name, -249, "opening balance") for name in ("ann", "sun")} == {OK}
+    (notice,) = bench.list_notices()
+    assert notice.amount_nano == 498 * UNIT
+    bench.accept(bench.acknowledge(notice.number))
+    assert transfer(bench, "ann", 249) == transfer(bench, "bob", 1) == OK
+    assert summarize(bench) == []
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_one_notice_has_all_unexplained_bookings_but_a_bounded_rest(seed):
+    rng, names = Random(seed), tuple(f"m{number}" for number in range(12))
+    bench, unseen = found(members=names), dict.fromkeys(names, 0)
+    for step in range(60):
+        member, units = rng.choice(names), rng.randint(1, 25)
+        if label := rng.choice(["", "opening balance", "written off"]):
+            verdict = transfer(bench, member, rng.choice([units, -units]), f"{label} {step}")
+        else:
+            verdict = charge(bench, member, units)
+        assert verdict == OK
+        unseen[member] += units
+        if not (notices := bench.list_notices()):
+            assert max(unseen.values()) <= 50
+            assert sum(unseen.values()) <= 250
+            continue
+        assert [notice.amount_nano for notice in notices] == [sum(unseen.values()) * UNIT]
+        if rng.random() < 0.5:
+            bench.accept(bench.acknowledge(notices[0].number))
+            unseen = dict.fromkeys(names, 0)
+
+
+@pytest.mark.parametrize(("succession", "counted_units"), [(None, 100), ("a predecessor", 10)])
+def test_a_balance_from_before_a_move_can_be_paid_without_counting(
+    bench, succession, counted_units
+):
+    draft = bench.application.state.draft(0)
+    draft.post(Leg(account_key("sun"), 90 * UNIT, 0), Leg(money.BANK, -90 * UNIT, 0))
+    check = LimitCheck(replace(bench.genesis, succession=succession), draft, SLOT, lambda _: ())
+    assert check.book_transfer("sun", -100 * UNIT) == []
+    assert check.manual_rows["sun"].added_nano == counted_units * UNIT
+
+
+def test_an_own_price_is_reported_even_in_the_first_table_and_after_it_is_undone():
+    bench, price = WitnessBench(), PointPrice("ann.point", TODAY_S, TERM.until_s, 900_000)
+    set_terms(bench, TERM, prices=[price])
+    set_terms(bench, TERM, prices=[replace(price, price_micro_per_kwh=100_000)])
+    (notice,) = bench.list_notices()
+    assert (notice.kind, notice.day, notice.amount_nano) == (NoticeKind.OWN_PRICE, DAY, 9 * 10**8)
+    bench.accept(bench.acknowledge(notice.number))
+    # Leaving ends the price with the membership, which changes no price.
+    end_s = midnight_s("2030-01-01")
+    ended = replace(price, until_s=end_s, price_micro_per_kwh=100_000)
+    set_terms(bench, replace(TERM, until_s=end_s), prices=[ended])
+    assert summarize(bench) == []
+
+
+@pytest.mark.parametrize("rules", [8, 9])
+def test_a_new_holder_and_its_own_price_are_reported_from_rules_9(rules):
+    bench, kept = found(rules=rules), replace(TERM, meter="sun.point", until_s=TODAY_S)
+    bench.apply(Kind.MEMBERSHIP, SetMembership(MARKET, "sun", 0), Membership([kept], [], []))
+    taken = replace(TERM, meter="sun.point", since_s=TODAY_S)
+    prices = [PointPrice("sun.point", TODAY_S, 2**40, 1)]
+    set_terms(bench, TERM, taken, prices=prices)
+    kinds = [NoticeKind.OWN_PRICE, NoticeKind.NEW_HOLDER] if rules == 9 else []
+    assert summarize(bench) == [(kind, "ann", DAY) for kind in kinds]
+    before = bench.list_notices()
+    set_terms(bench, TERM, taken, prices=prices)
+    assert bench.list_notices() == before
 
 
 def close_without_document(bench, period, energy_wh):
@@ -221,11 +318,12 @@ def close_without_document(bench, period, energy_wh):
 
 
 def test_the_first_of_several_bills_without_a_document_is_reported(bench):
+    declare_flat_prices(bench, 10**5)
     close_without_document(bench, "empty", 0)
     assert summarize(bench) == []
     amount_nano = close_without_document(bench, "first", 100)
     assert [notice.amount_nano for notice in bench.list_notices()] == [amount_nano]
-    bench.accept(bench.acknowledge(1))
+    bench.accept(bench.acknowledge(2))
     close_without_document(bench, "unchanged", 100)
     close_without_document(bench, "second", 200)
     assert summarize(bench) == []

@@ -51,6 +51,12 @@ def new(
     fees: Annotated[
         bool, typer.Option("--fees", help="The members' fees as community.toml has them now.")
     ] = False,
+    prices: Annotated[
+        bool,
+        typer.Option(
+            "--prices", help="A sharing community's prices as community.toml has them now."
+        ),
+    ] = False,
     limit: Annotated[
         str | None,
         typer.Option(
@@ -142,6 +148,7 @@ def new(
         rules=rules,
         hands_over=hand_over,
         policy=policy,
+        prices_of=folder if prices else None,
         communities=[*map(read_request, admit_community or ()), *map(build_expulsion, expel or ())],
         start=start,
         expiry=expires,

@@ -137,7 +137,7 @@ class ExpectedPrices:
         """Return the tariff of a slot that is not open: published, standing or yesterday's."""
         if tariff := self.view.get(tariff_key(market, start_s), SlotTariff):
             return tariff
-        if terms := get_terms(self.view, market, start_s):
+        if (terms := get_terms(self.view, market, start_s)) and terms.has_trading:
             return terms.build_tariff(terms.first_day)
         earlier = self.view.get(slot_key(market, start_s - 24 * SECONDS_PER_HOUR), SlotState)
         return earlier.tariff if earlier else None

@@ -120,7 +120,7 @@ def _compute(folder: MarketFolder, now: datetime, member: str) -> Forecast | Non
         contract_prices = average_contract_prices(folder.community.read(), member, days)
         count = count if contract_prices else 0  # There is no best time without a contract.
     with folder.read_ledger() as view:
-        settings = folder.community.read().office.settings if folder.community else None
+        settings = folder.community.read().office.billed_settings if folder.community else None
         prices = ExpectedPrices(view, settings, member, shows_everything=history.shows_everything)
         for start_s in starts:
             time = datetime.fromtimestamp(start_s, zone)

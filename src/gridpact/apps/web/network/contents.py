@@ -71,8 +71,9 @@ _CATEGORIES = (
     ),
     (
         Message("Proposals"),
-        "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES PROPOSE_OVERSIGHT",
+        "PROPOSE VOTE ENACT TAKE_SEAT PROPOSE_POLICY DECLARE_FEES PROPOSE_OVERSIGHT PROPOSE_PRICES",
     ),
+    (Message("First prices"), "DECLARE_PRICES"),
     (Message("First VAT status"), "DECLARE_VAT"),
     (Message("Key for the witness"), "WITNESS_KEY"),
     (Message("Readings checked by the witness"), "CONFIRM_READINGS"),

@@ -19,7 +19,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.views.anchoring import AnchorStatus, compare_with_anchors, read_contact
 from gridpact.community.views.elections import read_election
 from gridpact.ledger.anchoring.communities import is_parent_chain
-from gridpact.ledger.rules.terms import is_real_market
+from gridpact.ledger.rules.terms import is_real_market, only_shares
 
 
 @get("/network")
@@ -56,6 +56,7 @@ def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
         anchored_block = summarize_block(view.store, anchored_height, zone)
         time_s = view.store.record(status["height"]).time_s if status["height"] else 0
         is_parent = is_parent_chain(view.genesis)
+        is_sharing = only_shares(view, view.genesis.markets[0].market)
         has_days = folder.community or is_real_market(view, view.genesis.markets[0].market)
         readings = read_reading_days(view, context.today) if has_days and not is_parent else None
     validators = status["validators"]
@@ -70,6 +71,7 @@ def _render_ledger(request: WebRequest, node: NodeReport) -> Response[Any]:
         label_validator=label_validator,
         voter_names=sorted((member.name for member in validators.members), key=rank_validator),
         is_parent=is_parent,
+        only_shares=is_sharing,
         blocks=blocks,
         latest_filled=latest_filled,
         block_age_s=max(0, int(context.now.timestamp()) - time_s) if time_s else None,

@@ -23,6 +23,7 @@ from gridpact.community.governance.fee_checks import list_unagreed_fees
 from gridpact.community.governance.oversight_drafts import OversightDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.governance.policy_texts import summarize_policy
+from gridpact.community.governance.price_checks import list_unagreed_prices
 from gridpact.community.governance.seats import find_own_seat
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
 from gridpact.community.office import SETTINGS
@@ -34,12 +35,14 @@ from gridpact.core.model import Role as PartyRole
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.limits.approvals import list_approvers
+from gridpact.ledger.policy.day_prices import are_prices_governed
 from gridpact.ledger.policy.office import list_office_validators
+from gridpact.ledger.policy.prices import get_agreed_prices
 from gridpact.ledger.rules.elections import holds_elections
 from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.seats import get_seats, separates_duties
-from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.rules.terms import TermsHistory, only_shares, terms_key
 from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
 from gridpact.node.candidacy import Candidate, read_candidate
 from gridpact.node.client.outages import NodeDownError
@@ -134,6 +137,8 @@ def _read_draft(form: Form, folder: Path, view: StoreView, candidate: bytes) -> 
         choices[form.read_choice("change", ("grant", "revoke"))] = [pair]
     elif kind == "rules":
         choices["rules"] = rules_version(rules_of(view.genesis), view) + 1
+    elif kind == "prices":
+        choices["prices_of"] = folder
     elif kind == "fees":
         choices["policy"] = PolicyDraft(fees_of=folder)
     elif kind == "limit":
@@ -186,8 +191,13 @@ def _list_kinds(folder: Path, view: StoreView) -> list[str]:
     has_policy = separates_duties(rules_of(view.genesis), view)
     version = rules_version(rules_of(view.genesis), view)
     has_oversight = has_policy and version >= OVERSIGHT_SINCE
+    market = view.genesis.markets[0].market
+    has_prices = are_prices_governed(rules_of(view.genesis), view, market) and (
+        only_shares(view, market) or get_agreed_prices(view) is not None
+    )
     possible = {
-        "terms": view.value(terms_key(view.genesis.markets[0].market)) is not None,
+        "terms": view.value(terms_key(market)) is not None and not only_shares(view, market),
+        "prices": has_prices and (folder / SETTINGS).is_file(),
         "fees": has_policy and (folder / SETTINGS).is_file(),
         "vat": has_oversight and (folder / SETTINGS).is_file(),
         "limit": has_policy,
@@ -218,7 +228,7 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
             if name not in former and party.roles and not party.roles & personal
         ]
     kind = form.values["kind"] if form.values.get("kind") in kinds else kinds[0]
-    office = context.community.read().office if kind == "fees" else None
+    office = context.community.read().office if kind in {"fees", "prices"} else None
     return render(
         request,
         "network/new_proposal.html",
@@ -226,12 +236,13 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         kind=kind,
         policy=policy,
         fee_changes=list_unagreed_fees(office) if office else [],
+        price_changes=list_unagreed_prices(office) if office else [],
         deputies=[(name, name) for name in seats.list_connected() if name not in hosts],
         witnesses=[(name, name) for name in partners],
         nobody=_NOBODY,
         kinds=kinds,
         has_elections=has_elections,
-        prices=format_terms(history.terms[-1]) if history else {},
+        prices=format_terms(history.terms[-1]) if history and kind == "terms" else {},
         validators=[(name, name) for name in seats.list_connected()],
         successors=[(name, name) for name in seats.list_active()],
         parties=[(name, name) for name in parties],

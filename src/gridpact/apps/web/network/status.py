@@ -18,6 +18,8 @@ from gridpact.consensus.engines import ENGINES
 from gridpact.ledger.rules.elections import FIXED
 from gridpact.node.duty_key import has_duties
 from gridpact.node.health.metrics import Condition
+from gridpact.node.health.office_conditions import check_readings
+from gridpact.node.health.stored_state import StoredState
 from gridpact.node.rpc.messages import NodeState, PeerStatus
 from gridpact.operations.separation import find_exposure
 from gridpact.operations.view import StoreView
@@ -50,11 +52,15 @@ def read_status(request: WebRequest, view: StoreView, node: NodeReport) -> dict[
     validators = read_validators(view, node.peers, node.state)
     needs_node = validators.is_replicated or has_duties(context.folder.path)
     is_fixed = view.genesis.voting == FIXED
+    overdue = list_overdue_work(context)
     return {
         "height": view.store.height(),
         "validators": validators,
         "needs_node": needs_node,
         "ledger_state": _find_state(validators, node) if needs_node else "well",
+        # These two decide the verdict, which is the same for everybody. They name nobody.
+        "is_disputed": bool(list(check_readings(StoredState(view.store)))),
+        "needs_attention": bool(node.conditions or overdue),
         "ignores_scores": is_fixed and ENGINES[validators.engine].named_after_scores,
         "is_auditor": is_auditor,
         **read_last_audit(context),
@@ -63,7 +69,7 @@ def read_status(request: WebRequest, view: StoreView, node: NodeReport) -> dict[
         "conditions": node.conditions if is_auditor else [],
         "exposure": find_exposure(view) if is_auditor else None,
         "requests": list_waiting_approvals(view) if is_auditor else [],
-        "overdue": list_overdue_work(context) if is_auditor else None,
+        "overdue": overdue if is_auditor else None,
     }
 
 

@@ -11,6 +11,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import save_period_facts
 from gridpact.community.findings import Finding, Level
 from gridpact.community.governance.fee_checks import check_fees
+from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
@@ -78,6 +79,7 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
     )
     if not is_closed or any(name == period for _, name in facts.unreplaced):
         yield from check_fees(office, period)
+        yield from check_agreed_prices(office, period)
         yield from check_vat(office, period)
     for item in adopted:
         text = Message(

@@ -30,6 +30,7 @@ from gridpact.ledger.days.types import (
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.oversight.confirmations import find_provenance, record_provenance
 from gridpact.ledger.oversight.notices import note_billed_feed_in
+from gridpact.ledger.policy.day_prices import deviates_from_agreed, lacks_first_prices
 from gridpact.ledger.rules.exclusive_billing import is_day_taken
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
@@ -59,12 +60,15 @@ RETAIL_FACTOR, PRICE_ALLOWED_MICRO = 2, 500_000
 def settle_day(call: Call, body: SettleDay, _: None) -> Verdict:
     """Validate a request to settle a day.
 
-    Rejections: UNKNOWN_MARKET; PRICE_OUT_OF_BAND if producers would get more than consumers pay.
+    Rejections: UNKNOWN_MARKET; PRICE_OUT_OF_BAND if producers would get more than consumers pay;
+    from rules 9, PROPOSAL_REQUIRED if the validators have no agreed prices yet.
     """
     if not shares_by_key(call, body.market, body.day):
         return Verdict.UNKNOWN_MARKET
     if body.paid_micro_per_kwh > body.price_micro_per_kwh:
         return Verdict.PRICE_OUT_OF_BAND
+    if lacks_first_prices(call.rules, call.draft, body):
+        return Verdict.PROPOSAL_REQUIRED
     return Verdict.ACCEPTED
 
 
@@ -74,7 +78,8 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
     An interval has the prices of the window in which it begins.
 
     Rejections: UNKNOWN_MARKET; RANGE_WRONG if a window is empty, overlaps the next or ends after
-    the day; PRICE_OUT_OF_BAND if producers would at any time get more than consumers pay.
+    the day; PRICE_OUT_OF_BAND if producers would at any time get more than consumers pay;
+    PROPOSAL_REQUIRED as for a day with one price.
     """
     return _check_windows(call, body)
 
@@ -110,7 +115,8 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
 
     Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if the day does not exist or
     metering points report different numbers of intervals, DAY_UNBALANCED, PRICE_OUT_OF_BAND,
-    NOT_DERIVED, READINGS_UNCONFIRMED, BILL_ISSUED, OVERFLOW.
+    NOT_DERIVED, PROPOSAL_REQUIRED for prices that the validators have not agreed,
+    READINGS_UNCONFIRMED, BILL_ISSUED, OVERFLOW.
     """
     if not is_date(body.day):  # checked only here, because stored receipts say ACCEPTED
         return Verdict.RANGE_WRONG
@@ -154,6 +160,8 @@ def apply_day(claimed: DeferredContext, body: SettleDay, _: None) -> Verdict:
         after[owner] = MemberDay(times, version, lines, points)
     if _has_implausible_price(claimed, body, after):
         return Verdict.PRICE_OUT_OF_BAND
+    if deviates_from_agreed(claimed.rules, draft, body, len(split.taken_wh)):
+        return Verdict.PROPOSAL_REQUIRED
     settled = CommunityDay(
         split.taken_wh,
         split.given_wh,

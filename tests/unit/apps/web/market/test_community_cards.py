@@ -225,7 +225,7 @@ def test_a_market_on_one_computer_has_price_limits_and_records(tmp_path):
     limits = office.settings.prices.get_comparison(FIRST)
     with browse(office.folder) as client:
         assert f"{limits.retail / 10_000:.2f} ct/kWh" in read_card(client, "prices")
-        assert "The market is not running" in words_of(client.get("/network"))
+        assert "The ledger is not running" in words_of(client.get("/network"))
 
 
 def test_the_office_writes_edits_and_deletes_news(small):

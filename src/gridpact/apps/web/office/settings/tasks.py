@@ -17,6 +17,10 @@ from gridpact.community.actions.backups.schedule import (
 )
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.governance.fee_checks import find_fee_proposal, list_unagreed_fees
+from gridpact.community.governance.price_checks import (
+    find_open_price_proposal,
+    list_unagreed_prices,
+)
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.restore import read_restore
 from gridpact.community.settings import Settings, get_status_on
@@ -60,6 +64,11 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         title = Message("The validators have not agreed to the fees")
         detail = Message("Fees from the settings are billed only after a proposal.")
         path = "/network/proposals/new?kind=fees"
+        tasks.append(Task(title, detail, Message("Propose"), path, "network"))
+    if list_unagreed_prices(office) and not find_open_price_proposal(office):
+        title = Message("The validators have not agreed to the prices")
+        detail = Message("Prices from the settings are billed only after a proposal.")
+        path = "/network/proposals/new?kind=prices"
         tasks.append(Task(title, detail, Message("Propose"), path, "network"))
     if is_demo(office.folder):
         return tasks

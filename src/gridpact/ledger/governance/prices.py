@@ -1,0 +1,72 @@
+"""Proposals on the prices of shared days, and a community's first prices."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import astuple
+
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.governance.validation import Obstacle
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.oversight.notices import NoticeBoard, has_oversight
+from gridpact.ledger.oversight.types import NoticeKind
+from gridpact.ledger.policy.prices import (
+    AGREED_PRICES,
+    PRICE_PROPOSALS,
+    PriceProposal,
+    PriceProposals,
+    PriceTable,
+    get_agreed_prices,
+    list_price_proposals,
+)
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.terms import StateReader, is_date
+
+
+def find_price_obstacle(state: StateReader, table: PriceTable) -> Obstacle | None:
+    """Return the first reason why new prices cannot take effect, or None.
+
+    Rejections: PROPOSAL_WRONG.
+    """
+    if table == get_agreed_prices(state):
+        return Obstacle(Verdict.PROPOSAL_WRONG, "the proposal changes nothing")
+    text = next(_list_problems(table), "")
+    return Obstacle(Verdict.PROPOSAL_WRONG, text) if text else None
+
+
+def _list_problems(table: PriceTable) -> Iterator[str]:
+    if len({item.name for item in table.time_of_day}) < len(table.time_of_day):
+        yield "two prices by time of day have the same name"
+    for item in table.time_of_day:
+        if not (item.prices.shared[0].first_day and is_date(item.last_day)):
+            yield f"the prices {item.name!r} need a first and a last day"
+    for prices in (table.common, *(item.prices for item in table.time_of_day)):
+        for steps in astuple(prices):
+            days = [step.first_day for step in steps]
+            if days != [""] and not (all(map(is_date, days)) and days == sorted(set(days))):
+                yield "the prices need dates in ascending order"
+
+
+def attach_prices(draft: Draft, number: int, table: PriceTable) -> None:
+    """Store a new proposal's prices, and drop those of proposals that have left."""
+    numbers = {item.number for item in list_proposals(draft)}
+    kept = [item for item in list_price_proposals(draft) if item.number in numbers]
+    attached = PriceProposal(number, table, get_agreed_prices(draft))
+    draft.put(PRICE_PROPOSALS, PriceProposals([*kept, attached]))
+
+
+def declare_prices(call: Call, body: PriceTable, _: None) -> Verdict:
+    """Record the first prices of shared days without a vote, and tell the partners.
+
+    Rejections: PROPOSAL_REQUIRED, also for a validator's duty key, and RANGE_WRONG.
+    """
+    if call.roles & Role.VALIDATOR or get_agreed_prices(call.draft):
+        return Verdict.PROPOSAL_REQUIRED
+    if any(_list_problems(body)):
+        return Verdict.RANGE_WRONG
+    call.draft.put(AGREED_PRICES, body)
+    if has_oversight(call.rules, call.draft):
+        NoticeBoard(call, call.rules.genesis.markets[0].market).add(NoticeKind.FIRST_PRICES, "")
+    return Verdict.ACCEPTED
