@@ -8,11 +8,13 @@ from itertools import count
 from types import SimpleNamespace
 from unittest.mock import patch
 
+import httpx
 import pytest
 from tests.support import community_folder as files
 from tests.support.running_community import Processes
 from tests.support.searches import cases
-from tests.support.trading_community import call, run
+from tests.support.trading_community import admit, call, day, day_file, init, run
+from tests.support.waiting import HANG_S
 
 from gridpact.community.actions.succession import consortium
 from gridpact.community.actions.succession.switch import STAGING, switch_chain
@@ -22,8 +24,10 @@ from gridpact.ledger.oversight.pending import list_pending_days
 from gridpact.ledger.oversight.types import list_notices
 from gridpact.ledger.policy.moves import PAUSE, Pause
 from gridpact.ledger.policy.office import get_limit_nano
+from gridpact.ledger.rules.voting import BY_SCORE
 from gridpact.node.client.submission import read_peer_status
 from gridpact.node.membership.layout import ENDING, GENESIS
+from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.verification.audit import audit_ledger
 from gridpact.operations.erasures import list_outstanding, read_requests
@@ -219,3 +223,39 @@ def test_a_withdrawn_move_changes_nothing_and_later_ones_change_the_engine(netwo
         assert files.bill(Office.open(folder), "m1") == files.bill(before, "m1")
     assert audit_ledger(folder / LEDGER).violations == []
     run("community", "backup", folder, folder.parent / "backups")
+
+
+def test_a_running_market_changes_its_voting_and_then_its_design(tmp_path):
+    options = "--local-validators", 4, "--rehearsal", 2400, "--term", "wait=1h"
+    folder = init(tmp_path, "auction", *options)
+    (port,) = free_ports("127.0.0.1", 1)
+
+    def serves_present_chain():
+        with suppress(httpx.TransportError):
+            page = httpx.get(f"http://127.0.0.1:{port}/api/market", trust_env=False, timeout=HANG_S)
+            return Office.open(folder).genesis_hash.hex() in page.text
+
+    with closing(Processes(tmp_path)) as processes:
+        network = Network(tmp_path, processes)
+        network.start(*NAMES)
+        network.wait_for_peers()
+        admit(folder)
+        for number in (-3, -2, -1):
+            run("community", "import", folder, day_file(tmp_path, day(number)))
+        processes.start("serve", "serve", folder, "--port", port)
+        network.move("--engine", "weighted-raft", "--voting", "scores")
+        network.approve(1)
+        network.wait_for(lambda view: view.keys("contracts/"))
+        processes.wait_until(serves_present_chain)
+        network.move()
+        processes.wait_until(serves_present_chain)
+        network.move("--market", "uniform")
+        network.approve(1)
+        network.wait_for(lambda view: not view.list_plans(view.genesis.markets[0]))
+        network.move()
+        network.wait_for(lambda view: view.keys("contracts/"))
+    office = Office.open(folder)
+    assert (office.market.mechanism, office.genesis.voting) == ("uniform", BY_SCORE)
+    assert day(1) in office.open_days()
+    for home in (folder, network.homes[FOURTH]):
+        assert audit_ledger(home / LEDGER).violations == []

@@ -16,7 +16,7 @@ from gridpact.community.actions.backups.snapshots import has_lost_changes, write
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.office import LEDGER, OFFICE, SETTINGS
+from gridpact.community.office import LEDGER, OFFICE, SETTINGS, is_moving
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.payments.held_files import HELD, locate_file
 from gridpact.community.restore import MARK
@@ -64,6 +64,8 @@ def update_copy(folder: Path, key: SigningKey, *, is_decided: bool = False) -> b
     Raises:
         StoreError: the disk failed, or the records are damaged.
     """
+    if is_moving(folder):
+        return False
     store = open_store(folder)
     try:
         with store.lock():
