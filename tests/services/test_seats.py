@@ -3,20 +3,25 @@
 import json
 import shutil
 from contextlib import closing
+from datetime import date
 
 import pytest
-from tests.support.node_runs import read_phase
+from tests.support.node_runs import HOUR_S, read_phase
 from tests.support.running_community import Processes
-from tests.support.trading_community import TABLE, admit, init, run
+from tests.support.searches import cases
+from tests.support.trading_community import TABLE, admit, day_file, init, run
 
-from gridpact.community.office import LEDGER, MARKET
+from gridpact.community.office import LEDGER, MARKET, Office
+from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import GridpactError
-from gridpact.core.model import Phase
+from gridpact.core.model import Phase, SlotState
+from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.guard.report import read_report
 from gridpact.node.membership.layout import SIGNER
 from gridpact.node.runtime.ports import free_ports
+from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
 ROLES = ("operator", "price-authority", "metering-operator")
@@ -176,3 +181,67 @@ def test_every_founder_is_replaced_while_the_market_runs(consortium, tmp_path):
     consortium.wait_for_progress("coop", "operator-2")
     processes.close()
     run("audit", homes["farm"] / LEDGER)
+
+
+@cases(
+    "engine", ["weighted-raft"], ["raft", "sdbft", "score-dpos", "improved-pbft", "ea-dpos", "pbft"]
+)
+def test_each_engine_replaces_all_partners_while_members_trade(consortium, tmp_path, engine):
+    processes, homes = consortium.processes, consortium.homes
+    day, successors = date(2026, 6, 30), {"werk": "coop", "town": "farm", "bank": "mill"}
+    options = [f"--validator={consortium.apply(name, '--engine', engine)}" for name in successors]
+    options += ["--engine", engine, "--port", next(consortium.ports), "--start", day]
+    options += ["--rehearsal", 2400, "--term", "opening=12h", "--term", "gate=1h"]
+    options += ["--term", "wait=8h"]
+    homes["operator"] = office = init(tmp_path, "auction", *options)
+    processes.start("operator", "node", office)
+    for name in successors:
+        consortium.start(name)
+    table = TABLE.replace("Verbrauch;", f"Verbrauch;{day}").replace("ung;;", f"ung;{day};")
+    admit(office, table)
+    run("community", "import", office, day_file(tmp_path, date(2026, 6, 23)), "--set", "unit=kwh")
+    end_s = compute_day_bounds_s(day, "Europe/Vienna")[1]
+    processes.wait_until(lambda: read_phase(office, end_s) >= Phase.DELIVERED)
+    run("community", "import", office, day_file(tmp_path, day), "--set", "unit=kwh")
+    processes.wait_until(lambda: read_phase(office, end_s - HOUR_S) == Phase.FINAL)
+    run("community", "close", office, "2026-06")
+    invoice = next(iter(issued_documents(Office.open(office)))).document
+
+    def count_trades():
+        keys = (slot_key(MARKET, end_s + hour * HOUR_S) for hour in range(24 * 30))
+        with read_ledger(office / LEDGER) as view:
+            return sum(slot.trades for key in keys if (slot := view.get(key, SlotState)))
+
+    def read_tip(view):
+        return view.store.record(view.store.height())
+
+    voters, acknowledged = ["operator", *successors], []
+    trades = count_trades()
+    for old, new in successors.items():
+        acknowledged.append(consortium.read(old, read_tip))
+        if old == "town":
+            processes.kill(old)
+            shutil.rmtree(homes[old])
+        voters.remove(old)
+        file = consortium.apply(new, "--engine", engine)
+        consortium.decide(voters, "--remove", old, "--admit", file)
+        if old != "town":
+            assert processes.wait(old) == 2
+        consortium.start(new, *(("--like", office) if old == "bank" else ()))
+        voters.append(new)
+        consortium.wait_for_voters(*voters)
+    processes.wait_until(lambda: count_trades() > trades)
+    run("signer", "rotate", homes["coop"])
+    processes.kill("farm")  # every block now needs the last newcomer, and the new key
+    assert "Dora" in admit(office, f"{table}Dora Lenz;AT{4:031};Verbrauch;;;\n")
+    processes.close()
+
+    for name in voters:
+        run("audit", homes[name] / LEDGER)
+    with read_ledger(homes["mill"] / LEDGER) as view:
+        assert [view.store.record(record.height) for record in acknowledged] == acknowledged
+        height = view.store.height() - 1
+    run("verify", office / f"documents/2026-06/{invoice.number}.pdf", "--root", invoice.check_code)
+    if "raft" not in engine:
+        run("prove", homes["mill"] / LEDGER, "--decision", height, "-o", tmp_path / "proof")
+        run("verify", tmp_path / "proof", "--validators", homes["werk"])

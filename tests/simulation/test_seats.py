@@ -1,14 +1,19 @@
-"""PBFT with validators that join, leave and rotate keys, under faults and Byzantine replicas."""
+"""Validators that join, leave and rotate keys, under faults and Byzantine replicas."""
 
 from __future__ import annotations
+
+from random import Random
 
 import pytest
 from tests.support.searches import search, sized
 
+from gridpact.consensus.engines import ENGINES
 from gridpact.consensus.raft import Profile
-from gridpact.lab.simulator import Request, simulate
-from gridpact.lab.simulator.schedule import KEYS_NAME, SEATS_NAME
+from gridpact.lab.simulator import KINDS, Request, simulate
+from gridpact.lab.simulator.schedule import KEYS_NAME, LATE, SEAT_ENGINES, SEATS_NAME, TRAITS
 from gridpact.lab.simulator.seats import BROKEN_KEYS, BROKEN_SEATS
+from gridpact.lab.simulator.seats.mutants import count_old_quorum
+from gridpact.lab.simulator.seats.script import draw_script
 
 REQUEST = Request(SEATS_NAME, Profile.HARDENED, twins=True)
 
@@ -52,3 +57,37 @@ def test_mutant_of_key_rotation_is_detected(name: str) -> None:
     mutant = BROKEN_KEYS[name]
     rules = (ROTATING.run(seed, mutant.replica).rule for seed in range(mutant.seeds))
     assert any(rule in mutant.rules for rule in rules)
+
+
+def request_of(engine: str, seed: int) -> Request:
+    """Give every second schedule a Byzantine twin, under the faults that the engine then bears."""
+    traits = TRAITS[engine]
+    twins = bool(seed % 2 and traits.byzantine_group_min)
+    timely = tuple(kind for kind in KINDS if kind not in LATE)
+    kinds = timely if twins and traits.needs_time else None
+    return Request(engine, Profile.HARDENED, kinds, twins=twins, seats=True)
+
+
+@search
+@pytest.mark.parametrize("part", range(sized(1, 10)))
+@pytest.mark.parametrize("engine", SEAT_ENGINES)
+def test_every_engine_changes_its_validators_without_a_violation(engine: str, part: int) -> None:
+    count = sized(4, 100)
+    seeds = range(part * count, (part + 1) * count)
+    outcomes = [request_of(engine, seed).run(seed) for seed in seeds]
+    assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
+    assert sum(bool(result.joins and result.removals) for result in outcomes) >= 0.7 * count
+    assert sum(result.rotations for result in outcomes) >= count / 2
+    if ENGINES[engine].weighted:
+        assert sum(result.reweightings for result in outcomes) >= count / 2
+
+
+@pytest.mark.parametrize("engine", SEAT_ENGINES)
+def test_counting_the_old_quorum_is_detected(engine: str) -> None:
+    request = Request(engine, Profile.HARDENED, seats=True)
+    # An old quorum of a committee remains one until the committee grows, which takes seven seats.
+    scripts = (draw_script(request.plan(seed), Random(f"script/{seed}")) for seed in range(100))
+    large = (seed for seed, script in enumerate(scripts) if any(len(s.active) > 6 for s in script))
+    seeds = range(20) if ENGINES[engine].weighted else large
+    rules = (request.run(seed, count_old_quorum(engine)).rule for seed in seeds)
+    assert any(rule in {"durable on a quorum", "decisions are proved"} for rule in rules)

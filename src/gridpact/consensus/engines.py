@@ -29,9 +29,9 @@ class Engine(NamedTuple):
     If not, the protocol selects its own committee, and block records weight all validators equally.
     """
     grows: bool = False
-    """Whether a validator can be added to a running network, which it joins as a learner."""
+    """Whether `node.json` can add a learner to a running network whose ledger has no seats."""
     follows: bool = True
-    """Whether a non-voting validator receives committed blocks."""
+    """Whether a validator can stay without a vote, instead of only while it joins."""
     network: bool = True
     """Whether each validator runs in its own process."""
     idle_timers: tuple[str, ...] = ()
@@ -46,6 +46,12 @@ class Engine(NamedTuple):
     """Whether elections use the accuracy of the validators' own carbon results."""
     named_after_scores: bool = False
     """Whether its name promises votes by score, which only the ledger's voting policy supplies."""
+    seats_since: int = 9
+    """First version of the rules under which `changes_seats` applies."""
+
+    def follows_seats(self, rules_version: int) -> bool:
+        """Return whether the ledger determines its validators and their keys under these rules."""
+        return self.changes_seats and rules_version >= self.seats_since
 
     @property
     def elects(self) -> bool:
@@ -61,42 +67,54 @@ ENGINES = {
     "memory": Engine(network=False),
     "raft": Engine(
         "gridpact.consensus.raft.protocol:RAFT",
+        changes_seats=True,
         follows=False,
         idle_timers=_HEARTBEATS,
         reports_participation=True,
     ),
     "weighted-raft": Engine(
         "gridpact.consensus.raft.protocol:WEIGHTED_RAFT",
+        changes_seats=True,
         named_after_scores=True,
         follows=False,
         idle_timers=_HEARTBEATS,
         reports_participation=True,
     ),
     "sdbft": Engine(
-        "gridpact.consensus.sdbft.hardened.protocol:HARDENED", grows=True, leader_solves=True
+        "gridpact.consensus.sdbft.hardened.protocol:HARDENED",
+        changes_seats=True,
+        grows=True,
+        leader_solves=True,
     ),
     "pbft": Engine(
-        "gridpact.consensus.pbft.protocol:PBFT", grows=True, idle_timers=_POLLS, changes_seats=True
+        "gridpact.consensus.pbft.protocol:PBFT",
+        grows=True,
+        idle_timers=_POLLS,
+        changes_seats=True,
+        seats_since=0,
     ),
     "improved-pbft": Engine(
         "gridpact.consensus.pbft.improved.protocol:IMPROVED",
+        changes_seats=True,
         weighted=False,
         grows=True,
         idle_timers=_POLLS,
     ),
     "score-dpos": Engine(
         "gridpact.consensus.dpos.hardened.protocol:SCORE",
+        changes_seats=True,
         grows=True,
         idle_timers=_POLLS,
         named_after_scores=True,
     ),
     "ea-dpos": Engine(
         "gridpact.consensus.dpos.agents.protocol:AGENTS",
+        changes_seats=True,
         weighted=False,
         idle_timers=_POLLS,
         ranks_by_accuracy=True,
     ),
-    "cometbft": Engine(changes_seats=True),
+    "cometbft": Engine(changes_seats=True, seats_since=0),
 }
 """Engines by the name used in block records and settings."""
 ENGINES |= {

@@ -58,6 +58,20 @@ class Leadership:
     """The keys in force of the validators that have replaced their first key."""
     bans: tuple[tuple[str, int], ...] = ()
     """Each voter that may not propose, with the number of proposer elections that it misses."""
+    reserve: tuple[str, ...] = ()
+    """Validators without a vote that the protocol may select for its committee."""
+    outgoing: tuple[str, ...] = ()
+    """Former voters that are needed until their removal is committed."""
+
+    @property
+    def seats(self) -> tuple[tuple[str, int], ...]:
+        """The weights of the last `Reconfigure`: those of the voters, and 1 for the reserve."""
+        return tuple(sorted((*self.weights, *((name, 1) for name in self.reserve))))
+
+    @property
+    def participants(self) -> set[str]:
+        """The validators whose votes the protocol may need, so they must stay connected."""
+        return {*dict(self.weights), *self.reserve, *self.outgoing}
 
 
 class View(Protocol):

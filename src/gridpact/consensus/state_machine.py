@@ -60,7 +60,10 @@ class TransferLeadership(msgspec.Struct, frozen=True, array_like=True, gc=False,
 class Reconfigure(
     msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True, omit_defaults=True
 ):
-    """The application requests new voting weights, which the leader then proposes."""
+    """The application requests new voting weights, which the leader then proposes.
+
+    A protocol that selects a committee takes them as the seats from which it selects.
+    """
 
     token: int
     weights: tuple[tuple[str, int], ...]
@@ -101,6 +104,13 @@ class Parted(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
     """The host has permanently disconnected a replica, which stays a known peer while it votes."""
 
     peer: str
+
+
+class Seated(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
+    """The ledger names the validators. They get blocks, and only `Reconfigure` gives them votes."""
+
+    peers: tuple[str, ...]
+    """The other validators, including those that are joining or leaving."""
 
 
 class Compact(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
@@ -182,7 +192,7 @@ class Judge(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
     payload: bytes
     """The proposal; empty if only the voter set is to be validated."""
     weights: tuple[tuple[str, int], ...] = ()
-    """Pairs of (member, weight) of the voter set, sorted by name; empty if it never changes."""
+    """Pairs of (member, weight) as in `Reconfigure`; empty if they never change."""
     keys: Keys = ()
     """The keys that a change of the voter set certifies; see `Reconfigure`."""
     rotated: Keys = ()
@@ -257,6 +267,7 @@ Event = (
     | Judged
     | Met
     | Parted
+    | Seated
 )
 Effect = (
     Persist

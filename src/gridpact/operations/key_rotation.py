@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
-from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.genesis_files import genesis_hash
@@ -25,7 +24,7 @@ from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wa
 from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
-from gridpact.node.replica.folders import read_genesis
+from gridpact.node.replica.folders import read_genesis, rotates_on_ledger
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.folder import list_keys, read_settings, unlock_successor
@@ -45,7 +44,7 @@ _EXPLANATIONS = {
 def has_key_on_ledger(home: Path) -> bool:
     """Return whether the other validators take this validator's key from the ledger."""
     kind = read_settings(home / SIGNER).kind
-    return ENGINES[kind].changes_seats and (home / CANDIDATE).is_file()
+    return (home / CANDIDATE).is_file() and rotates_on_ledger(home, kind)
 
 
 def rotate_signing_key(home: Path, passphrase: bytes | None) -> bytes:
@@ -93,6 +92,9 @@ def build_rotation(home: Path, current: bytes, passphrase: bytes | None) -> Rota
         text = f"lacks the key {current.hex()} of its seat, which must endorse the next; {REPLACE}"
         raise InputError([Problem(str(folder), text)])
     old, new = unlock_successor(folder, number, passphrase)
+    if (active := read_settings(folder).key) > number:
+        # Statements under rules 8 have replaced the ledger's key, and their keys are not new.
+        _, new = unlock_successor(folder, active, passphrase)
     statement = format_statement(read_settings(folder).name, old.public, new.public)
     digest = countersign_digest(genesis_hash(read_genesis(home / GENESIS)), statement)
     return RotateSeatKey(new.public, old.sign(digest), new.sign(digest))

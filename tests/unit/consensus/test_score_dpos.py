@@ -110,15 +110,26 @@ def test_a_proposer_that_overruns_its_turn_is_banned(
 
 
 def test_a_proposer_that_forges_the_queue_is_banned(monkeypatch: pytest.MonkeyPatch) -> None:
-    honest = QueueVoting._change
+    honest = QueueVoting._build_turn_end
 
-    def forge(voting: QueueVoting, weights: tuple[tuple[str, int], ...]) -> Change:
+    def forge(voting: QueueVoting, weights: tuple[tuple[str, int], ...], evidence) -> Change:
         if voting._state.name != "a":
-            return honest(voting, weights)
+            return honest(voting, weights, evidence)
         return Change(list(weights), queue_bytes(Queue(["a"], [("b", 1000)])))
 
-    monkeypatch.setattr(QueueVoting, "_change", forge)
+    monkeypatch.setattr(QueueVoting, "_build_turn_end", forge)
     approve_own(monkeypatch)
+    assert_first_proposer_is_banned()
+
+
+def test_the_end_of_a_turn_cannot_certify_a_key(monkeypatch: pytest.MonkeyPatch) -> None:
+    honest = QueueVoting._build_turn_end
+
+    def forge(voting: QueueVoting, *arguments) -> Change:
+        keys = (("b", b"a"),) if voting._state.name == "a" else ()
+        return msgspec.structs.replace(honest(voting, *arguments), keys=keys)
+
+    monkeypatch.setattr(QueueVoting, "_build_turn_end", forge)
     assert_first_proposer_is_banned()
 
 
@@ -175,18 +186,18 @@ def test_an_equivocating_delegate_is_banned_permanently(hides: bool) -> None:
 def test_forged_evidence_bans_the_accuser_and_not_the_accused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    honest = QueueVoting._change
+    honest = QueueVoting._list_evidence
 
-    def accuse(voting: QueueVoting, weights: tuple[tuple[str, int], ...]) -> Change:
+    def accuse(voting: QueueVoting) -> list[Equivocation]:
         vote = Prepare(0, 1, digest_of(b"one"), b"one")
         signed = (vote, "a", framing("a").signature(vote, "a"))
         other = msgspec.structs.replace(vote, digest=digest_of(b"other"))
         forged = (other, "a", framing("a").signature(other, "a"))
         if voting._state.name == "a":
             voting._doubled["b"] = Equivocation("b", (signed, forged))
-        return honest(voting, weights)
+        return honest(voting)
 
-    monkeypatch.setattr(QueueVoting, "_change", accuse)
+    monkeypatch.setattr(QueueVoting, "_list_evidence", accuse)
     approve_own(monkeypatch)
     assert_first_proposer_is_banned()
 

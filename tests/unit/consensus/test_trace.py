@@ -37,6 +37,7 @@ from gridpact.consensus.state_machine import (
     Reconfigure,
     Refused,
     Restore,
+    Seated,
     Send,
     SetTimer,
     Suspect,
@@ -72,6 +73,7 @@ EVENTS: list[Event] = [
     Judged(8, b"subject"),
     Met("c"),
     Parted("c"),
+    Seated(("b", "c")),
 ]
 EFFECTS: list[Effect] = [
     Persist((b"r",), 1),

@@ -107,10 +107,9 @@ def test_rules_6_have_no_rotation() -> None:
 @pytest.mark.parametrize(("label", "subject"), [("second", b"\x00"), (OWN, b""), (None, b"")])
 def test_validators_vote_only_under_the_ledgers_keys(payload, label, subject) -> None:
     bench, fed = make_bench(), []
+    bench.application.engine = engine_of(bench.genesis, "pbft")
     bench.accept(rotate(bench, OWN, "second"))
-    ledger = SimpleNamespace(
-        application=bench.application, engine="pbft", validate=lambda _: b"\x00"
-    )
+    ledger = SimpleNamespace(application=bench.application, validate=lambda _: b"\x00")
     weights = tuple(bench.application.engine_state.validators)
     rotated = ((OWN, key(label).public),) if label else ()
     checks = ProposalChecks(ledger, SimpleNamespace(feed=fed.append), lambda: weights)

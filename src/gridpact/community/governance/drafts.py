@@ -24,13 +24,14 @@ from gridpact.core.text.translation import Message, verbatim
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.anchoring.communities import CommunityChange, ProposeCommunity
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.communities import find_community_obstacle
 from gridpact.ledger.governance.handlers import LIFETIME_MAX_S
 from gridpact.ledger.governance.types import NO_CHANGES, Changes, KeyChange, Propose, RoleChange
 from gridpact.ledger.policy.office import ProposePolicy, get_deputy
 from gridpact.ledger.policy.oversight import ProposeOversight
 from gridpact.ledger.policy.prices import ProposePrices
-from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, get_terms
 from gridpact.node.devnet import find_engine
@@ -99,7 +100,7 @@ class ProposalDraft:
         Raises:
             InputError: a choice is wrong, or the ledger would reject the proposal.
         """
-        self._check_support(find_engine(view.store))
+        self._check_support(find_engine(view.store), rules_version(rules_of(view.genesis), view))
         if len(self.reason) > REASON_MAX or not self.reason.isprintable():
             text = f"give one line of at most {REASON_MAX} characters"
             raise InputError([Problem("--reason", text)])
@@ -154,13 +155,10 @@ class ProposalDraft:
             return KeyChange(OFFICE, deputy.public_key)
         raise InputError([Problem("--hand-over", text)])
 
-    def _check_support(self, engine: str) -> None:
+    def _check_support(self, engine: str, version: int) -> None:
         problems = list(check_names([candidate.name for candidate in self.admit]))
-        if (self.admit or self.remove) and not ENGINES[engine].changes_seats:
-            able = " and ".join(name for name, entry in ENGINES.items() if entry.changes_seats)
-            text = f"the engine {engine} cannot change its validators; only {able} can"
-            if not ENGINES[engine].network:
-                text += ". To move to one of those, see `gridpact manual moving`"
+        if (self.admit or self.remove) and not ENGINES[engine].follows_seats(version):
+            text = _explain_fixed_seats(engine, version)
             raise InputError([Problem("--admit" if self.admit else "--remove", text)])
         for candidate in self.admit:
             if candidate.engine != engine:
@@ -242,6 +240,18 @@ class ProposalDraft:
             opening_s = changes.terms[0].start_s - times.open_s
             expiry_s = min(expiry_s, opening_s) if opening_s > now_s else expiry_s
         return effective_s, expiry_s
+
+
+def _explain_fixed_seats(engine: str, version: int) -> str:
+    if not ENGINES[engine].changes_seats:
+        return (
+            f"the engine {engine} cannot change its validators. To move to one that can, see "
+            "`gridpact manual moving`"
+        )
+    return (
+        f"{engine} changes its validators from rules {ENGINES[engine].seats_since}, and this "
+        f"ledger has rules {version}; first adopt a proposal with only --rules {version + 1}"
+    )
 
 
 def _parse_role(view: StoreView, name: str, role: str, granted: Any) -> RoleChange:

@@ -23,6 +23,8 @@ class Members:
     """Whether the leader sends a `Prepare`. If not, its `PrePrepare` counts as its vote."""
     bans: tuple[tuple[str, int], ...] = ()
     """See `Leadership.bans`. Only protocols with a proposer queue have any."""
+    reserve: tuple[str, ...] = ()
+    """See `Leadership.reserve`. Only protocols that select a committee have one."""
 
     def __init__(self, weights: Mapping[str, int]) -> None:
         self.weights = dict(sorted(weights.items()))
@@ -32,6 +34,11 @@ class Members:
         heaviest = sorted(self.weights.values(), reverse=True)
         self.faulty = sum(heaviest[: self.max_faults(len(heaviest))])
         """Maximum combined weight of the Byzantine members: that of the f heaviest."""
+
+    @property
+    def seats(self) -> tuple[tuple[str, int], ...]:
+        """The voters and the reserve, which must be the application's; see `Leadership.seats`."""
+        return tuple(sorted((*self.voters, *((name, 1) for name in self.reserve))))
 
     def after(self, weights: Mapping[str, int], notes: bytes) -> Members:
         """Return the membership that results from a `Change`."""

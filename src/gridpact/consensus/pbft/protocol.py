@@ -172,7 +172,9 @@ class PbftView(View):
         replica = self._replica
         members, rotated = replica.state.members, replica.state.period.rotated
         leader, is_ready = replica.presumed_leader, replica.may_propose
-        return Leadership(replica.term, leader, is_ready, members.voters, rotated, members.bans)
+        return Leadership(
+            replica.term, leader, is_ready, members.voters, rotated, members.bans, members.reserve
+        )
 
     def snapshot(self) -> bytes:
         """Return the data of the stable checkpoint."""

@@ -33,7 +33,10 @@ class Change(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields
     keys: Keys = ()
     """Public keys of the members that the genesis does not name."""
     rotated: Annotated[Keys, msgspec.Meta(min_length=1)] = ()
-    """Current keys of all validators that have replaced their first key, voters or not."""
+    """Current keys of all validators that have replaced their first key, voters or not.
+
+    Protocols with a reserve list their newcomers here too, because `keys` is only for voters.
+    """
 
 
 _encode = msgspec.msgpack.Encoder().encode

@@ -76,8 +76,6 @@ class State:
     ) -> None:
         self.name, self.framing, self.patience_ms = name, framing, patience_ms
         first = weights_of(stored.members.voters)
-        self.first = tuple(first)
-        """Names of the genesis validators."""
         self.history = MembershipHistory(members(first), stored.changes)
         self.period = self.history.after(stored.height)
         """The membership that commits the next height."""
@@ -157,6 +155,11 @@ class State:
     def has_voted(self) -> bool:
         """Return whether this replica has voted at the next height in the current view."""
         return self.accepted is not None and self.accepted.view == self.view
+
+    def is_still_signed(self, name: str, message: msgspec.Struct, signature: bytes) -> bool:
+        """Return whether a message that was verified on arrival has the key now in force."""
+        has_first_key = name not in self.period.keys
+        return has_first_key or self.framing.vouches(name, self.name, message, signature)
 
     def view_of(self, height: int) -> int:
         """Return the view in which a height committed; the checkpoint's view if it is compacted."""

@@ -5,6 +5,7 @@ Source: [CASTRO99], section 4.2. Additions are marked `ours:`.
 
 from __future__ import annotations
 
+from msgspec import MsgspecError
 from msgspec.structs import replace
 
 from gridpact.consensus.frames import PAYLOAD_MAX, signature_of
@@ -12,7 +13,7 @@ from gridpact.consensus.pbft.messages import Certificate, Commit, Prepare, PrePr
 from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, is_own, read_change
 from gridpact.consensus.pbft.records import Accepted, Locked
 from gridpact.consensus.pbft.state import Slot, State
-from gridpact.consensus.state_machine import Judge, ReadReady, Reconfigure, Refused
+from gridpact.consensus.state_machine import Judge, Keys, ReadReady, Reconfigure, Refused
 
 OWN_SUBJECT = b"\x00"
 """Placeholder for the application's block ID in internal blocks, which have none."""
@@ -76,14 +77,18 @@ class Voting:
         """Ours: propose a change of members, weights or keys."""
         change = replace(self._change(request.weights), keys=request.keys, rotated=request.rotated)
         payload = change_bytes(change)
-        if self.may_propose and read_change(payload) and self._is_new(change):
+        if (
+            self.may_propose
+            and read_change(payload)
+            and self._is_new(request.weights, request.rotated)
+        ):
             self._propose(payload)
         else:
             self._state.effects.append(Refused(request.token, self._state.leader))
 
-    def _is_new(self, change: Change) -> bool:
+    def _is_new(self, seats: tuple[tuple[str, int], ...], rotated: Keys) -> bool:
         period = self._state.period
-        return (tuple(change.voters), change.rotated) != (period.members.voters, period.rotated)
+        return (seats, rotated) != (period.members.seats, period.rotated)
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
         """Build the membership change to these voting weights, identically on all replicas."""
@@ -195,20 +200,37 @@ class Voting:
     def _validate_block(self, proposal: PrePrepare) -> None:
         """Ask the application to validate a block."""
         token, period = self._validation_token, self._state.period
-        judge = Judge(token, proposal.payload, period.members.voters, (), period.rotated)
+        judge = Judge(token, proposal.payload, period.members.seats, (), period.rotated)
         self._state.effects.append(judge)
 
     def _validate_change(self, proposal: PrePrepare) -> None:
         """Validate a membership change: its form here, its weights and keys in the application."""
         token, change = self._validation_token, read_change(proposal.payload)
-        if change is None or not self._is_new(change):
+        seats = () if change is None else self._read_seats(change)
+        if change is None or not seats:
             self.on_judged(token, b"")
-            return
-        weights = tuple(change.voters)
-        if replace(change, keys=(), rotated=()) != self._change(weights):
-            self.on_judged(token, b"")
+        elif not self._is_new(seats, change.rotated):
+            # `keys` stays, so that a block which the application never sees cannot certify any.
+            self._validate_turn_end(replace(change, rotated=()))
+        elif self._is_change_to(seats, replace(change, keys=(), rotated=())):
+            self._state.effects.append(Judge(token, b"", seats, change.keys, change.rotated))
         else:
-            self._state.effects.append(Judge(token, b"", weights, change.keys, change.rotated))
+            self.on_judged(token, b"")
+
+    def _read_seats(self, change: Change) -> tuple[tuple[str, int], ...]:
+        """Return the seats after an untrusted change, or nothing if its notes are malformed."""
+        try:
+            return self._state.members.after(dict(change.voters), change.notes).seats
+        except (MsgspecError, UnicodeDecodeError, RecursionError, KeyError):
+            return ()
+
+    def _is_change_to(self, seats: tuple[tuple[str, int], ...], change: Change) -> bool:
+        """Return whether a correct leader could have built this change for these seats."""
+        return change == self._change(seats)
+
+    def _validate_turn_end(self, change: Change) -> None:
+        """Validate a change that keeps the seats and keys. PBFT has no turns, and rejects it."""
+        self.on_judged(self._validation_token, b"")
 
     def _find_carried_block(self, digest: bytes) -> bytes | None:
         """Return the block with this digest if this replica is the leader and has it."""

@@ -39,6 +39,8 @@ class LeaderRole:
         self._state, self._become_follower = state, become_follower
         self.progress: dict[str, Progress] = {}
         """Replication progress of each follower."""
+        self._seated: tuple[str, ...] = ()
+        """The other validators on the ledger. Those outside the configuration are learners."""
         self._heartbeat_round = 0
         self._reads: list[tuple[int, int, int]] = []
         """Pending reads as (heartbeat round, token, read index)."""
@@ -61,14 +63,20 @@ class LeaderRole:
         effects.extend([Refused(token, "") for _, token, _ in self._reads])
         self._reads, self.progress, self._transferee = [], {}, ""
 
+    def on_seated(self, peers: tuple[str, ...]) -> None:
+        """Replicate to these validators too, voters or not. Source: [ONGARO14], section 4.2.1."""
+        self._seated = peers
+        if self._state.role is LEADER:
+            self._sync_progress()
+
     def _sync_progress(self) -> None:
-        """Keep exactly one `Progress` for each other member."""
+        """Keep exactly one `Progress` for each other member and each learner."""
         state = self._state
-        for peer in state.peers:
-            if peer not in self.progress:
-                self.progress[peer] = Progress(state.log.last_index + 1, heard_ms=state.now_ms)
-        for removed in self.progress.keys() - state.membership.members:
-            del self.progress[removed]
+        self.progress = {
+            peer: self.progress.get(peer)
+            or Progress(state.log.last_index + 1, heard_ms=state.now_ms)
+            for peer in sorted({*state.peers, *self._seated})
+        }
 
     # Replication
 
@@ -104,8 +112,8 @@ class LeaderRole:
         if entry.configuration:
             state.refresh_membership()
             self._sync_progress()
-        for peer in state.peers:
-            self._send_entries(peer, self.progress[peer])
+        for peer, progress in self.progress.items():
+            self._send_entries(peer, progress)
         state.unsaved.append(Entries(first, [entry]))
 
     def _send_entries(self, peer: str, progress: Progress) -> None:
@@ -165,8 +173,7 @@ class LeaderRole:
 
     def _heartbeat(self) -> None:
         state = self._state
-        for peer in state.peers:
-            progress = self.progress[peer]
+        for peer, progress in self.progress.items():
             progress.waiting = False
             if progress.next_index <= state.log.snapshot.index:
                 # ours: the heartbeat's previous entry has been compacted, so send the snapshot.
@@ -232,9 +239,7 @@ class LeaderRole:
     def _advance(self, commit: int) -> None:
         """Apply entries up to `commit`. Source: [XIONG23], section 4.1.1, consensus, step 3."""
         membership = self._state.membership
-        acknowledged = [
-            peer for peer, progress in self.progress.items() if progress.matched >= commit
-        ]
+        acknowledged = [peer for peer in self._state.peers if self.progress[peer].matched >= commit]
         self._state.advance(commit, tuple(sorted(acknowledged)))
         if self._state.membership is not membership:
             self._sync_progress()

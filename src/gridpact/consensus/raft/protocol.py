@@ -105,7 +105,21 @@ class RaftView:
             self._counted = replica.membership
             voters = self._counted.configuration.voters
             self._weights = tuple([(voter.name, voter.weight) for voter in voters])
-        return Leadership(replica.term, replica.leader, self._is_ready(), self._weights)
+        return Leadership(
+            replica.term,
+            replica.leader,
+            self._is_ready(),
+            self._weights,
+            outgoing=self._list_outgoing(),
+        )
+
+    def _list_outgoing(self) -> tuple[str, ...]:
+        """Return the removed voters that a joint quorum needs, or that a truncation may restore."""
+        log, commit = self._replica.log, self._replica.commit
+        uncommitted = [entry for index, entry in log.configurations if index > commit]
+        possible = (log.configuration_at(commit), *uncommitted)
+        names = {voter.name for entry in possible for voter in (*entry.voters, *entry.before)}
+        return tuple(sorted(names.difference(dict(self._weights))))
 
     def _is_ready(self) -> bool:
         """Return whether this replica leads and has committed its entire log."""

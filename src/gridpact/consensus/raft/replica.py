@@ -48,6 +48,7 @@ from gridpact.consensus.state_machine import (
     Received,
     Reconfigure,
     Restore,
+    Seated,
     Suspect,
     TimerFired,
     TransferLeadership,
@@ -89,8 +90,7 @@ class RaftReplica:
         )
         self.leading = self.leading_kind(self.state, self._become_follower)
         following = self.following_kind(self.state, self.elections, self._become_follower)
-        self._contacts = frozenset(contacts)
-        self._senders_cache = (self.membership, self._contacts | self.membership.members)
+        self._set_contacts(contacts)
         self._receivers: dict[type, Callable[[str, Any], None]] = {
             Append: following.on_append,
             AppendReply: self.leading.on_append_reply,
@@ -142,6 +142,13 @@ class RaftReplica:
                 self.leading.on_transfer(target)
             case Compact(height, data):
                 self._on_compact(height, data)
+            case Seated(peers):
+                self._set_contacts(peers)
+                self.leading.on_seated(peers)
+
+    def _set_contacts(self, contacts: Collection[str]) -> None:
+        self._contacts = frozenset(contacts)
+        self._senders_cache = (self.membership, self._contacts | self.membership.members)
 
     def _on_persisted(self, token: int) -> None:
         """Count the replica's own vote or entries. Ours: they count only once they are durable."""

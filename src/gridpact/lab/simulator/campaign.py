@@ -20,6 +20,7 @@ from gridpact.lab.simulator.schedule import (
     traits_of,
 )
 from gridpact.lab.simulator.seats import SeatsTrial
+from gridpact.lab.simulator.seats.raft import RaftSeatsTrial
 from gridpact.lab.simulator.subjects import MakeReplica
 from gridpact.lab.simulator.trial import LIVENESS, Trial, TrialOutcome, run_plan
 from gridpact.node.runtime.workers import worker_pool
@@ -48,10 +49,12 @@ class Request:
     """Whether one voter runs twice with the same key."""
     rollbacks: bool = False
     """Whether four validators run with signing guards, and one of them is rolled back."""
+    seats: bool = False
+    """Whether a ledger admits and removes validators, and changes their weights and keys."""
 
     def plan(self, seed: int) -> Plan:
         """Return the group, network, workload and faults that a seed determines."""
-        plan = plan_of(self.protocol, self.profile, seed, self.kinds)
+        plan = plan_of(self.protocol, self.profile, seed, self.kinds, seats=self.seats)
         return with_rollbacks(plan) if self.rollbacks else plan
 
     def run(self, seed: int, replica: MakeReplica | None = None) -> TrialOutcome:
@@ -59,6 +62,8 @@ class Request:
         plan = with_twins(self.plan(seed)) if self.twins else self.plan(seed)
         kinds = {CHAINS_NAME: LevelsTrial, SEATS_NAME: SeatsTrial, KEYS_NAME: SeatsTrial}
         kind = RollbackTrial if self.rollbacks else kinds.get(self.protocol, Trial)
+        if self.seats:
+            kind = SeatsTrial if plan.rules is None else RaftSeatsTrial
         return run_plan(plan, self.keep, self.stop_ms, replica, kind)
 
     def replay(
@@ -73,6 +78,8 @@ class Request:
             words.append("--twins")
         if self.rollbacks:
             words.append("--rollbacks")
+        if self.seats:
+            words.append("--seats")
         keep = self.keep if keep is None else keep
         if keep is not None:
             words += ["--keep", ",".join(map(str, keep)) or "none"]
@@ -118,6 +125,7 @@ class Report:
     joins: int = 0
     removals: int = 0
     rotations: int = 0
+    reweightings: int = 0
     seeds_with_both: int = 0
     """Number of seeds in which a validator joined and one was removed."""
     rollbacks: int = 0
@@ -193,6 +201,7 @@ def simulate(
         report.joins += outcome.joins
         report.removals += outcome.removals
         report.rotations += outcome.rotations
+        report.reweightings += outcome.reweightings
         report.seeds_with_both += bool(outcome.joins and outcome.removals)
         if outcome.rule:
             _record_finding(report, outcome)

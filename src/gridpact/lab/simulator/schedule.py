@@ -103,6 +103,20 @@ TRAITS[DPOS_NAME] = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS,
 PAPER_SDBFT = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS)
 
 
+SEAT_ENGINES = ("raft", "weighted-raft", *TOLERATES_BYZANTINE)
+"""Protocols that can run with a ledger that changes their validators, weights and keys."""
+
+
+def _with_seats(traits: Traits) -> Traits:
+    """Return a protocol's parameters for runs in which only the ledger changes the voters."""
+    return replace(
+        traits,
+        meaningless=(*traits.meaningless, "weights", "members"),
+        groups=(4, 4, 4, 5, 6),
+        newcomers=(1, 1, 2, 2, 4),
+    )
+
+
 def traits_of(protocol: str, profile: Profile) -> Traits:
     """Return the simulation parameters of a protocol in a profile."""
     is_other = protocol in {SDBFT_NAME, SCORE_NAME} and profile is Profile.PAPER
@@ -197,15 +211,25 @@ def pace_of(
     return rules, rules.timeouts.least_ms
 
 
-def plan_of(protocol: str, profile: Profile, seed: int, kinds: Sequence[str] | None = None) -> Plan:
+def plan_of(
+    protocol: str,
+    profile: Profile,
+    seed: int,
+    kinds: Sequence[str] | None = None,
+    *,
+    seats: bool = False,
+) -> Plan:
     """Draw the plan of a seed.
 
     Args:
         protocol: one of `PROTOCOLS`.
         kinds: allowed fault kinds, a subset of `KINDS`; None means all.
+        seats: whether the plan is for a `SeatsTrial` of one of `SEAT_ENGINES`.
     """
     random = Random(f"{protocol}/{seed}")
     traits = traits_of(protocol, profile)
+    if seats:
+        traits = _with_seats(traits)
     enabled = _draw_fault_kinds(random, traits.meaningless)
     voters = random.choice(traits.groups)
     spare = random.randint(0, 2) if "members" in enabled and random.random() < 0.6 else 0

@@ -46,6 +46,8 @@ class TrialOutcome:
     removals: int = 0
     rotations: int = 0
     """Number of signing keys that were replaced."""
+    reweightings: int = 0
+    """Number of times that the same voters got other weights."""
 
 
 class Trial:

@@ -57,6 +57,7 @@ from gridpact.ledger.kernel.envelope import Transaction, open_payload
 from gridpact.ledger.kernel.statemap import MapProof, StateMap
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, VotingWeights, party_key
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.timetable import find_plan, schedule_key
 from gridpact.ledger.rules.tracing_accuracy import CarbonChecks, accuracy_key, compute_accuracy
@@ -192,8 +193,13 @@ class Application(Executor):
     def engine_state(self) -> EngineState:
         """Return the validator set and weights for the next block; all engines read them here."""
         entry = self.state.entries.get(VOTING)
-        if entry is None or not ENGINES[self.engine.engine].weighted:
+        if entry is None:
             return self.engine
+        if not ENGINES[self.engine.engine].weighted:
+            names = sorted(get_seats(self.genesis, Draft(self.state, self.phase)).list_active())
+            if names == [name for name, _ in self.engine.validators]:
+                return self.engine
+            return msgspec.structs.replace(self.engine, validators=[(name, 1) for name in names])
         stored = cast(VotingWeights, entry.value)
         return msgspec.structs.replace(self.engine, epoch=stored.epoch, validators=stored.weights)
 

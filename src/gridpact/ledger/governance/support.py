@@ -10,7 +10,7 @@ from gridpact.core.model import Party, Role, Verdict
 from gridpact.ledger.governance.types import Propose
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.kernel.envelope import Transaction
-from gridpact.ledger.rules.interfaces import RULES_VERSION, Rules
+from gridpact.ledger.rules.interfaces import RULES_VERSION, Rules, rules_version
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.seats import get_seats, needs_proposal
 from gridpact.ledger.rules.transactions import RaiseRules
@@ -33,6 +33,7 @@ def check_support(rules: Rules, draft: Draft, transaction: Transaction, engine: 
     elif isinstance(body, Propose) and sender in get_seats(rules.genesis, draft).list_active():
         if body.changes.rules > RULES_VERSION:
             return Verdict.UNKNOWN_VERSION
-        if body.changes.changes_seats and not ENGINES[engine].changes_seats:
+        is_fixed = not ENGINES[engine].follows_seats(rules_version(rules, draft))
+        if body.changes.changes_seats and is_fixed:
             return Verdict.SEATS_FIXED
     return Verdict.ACCEPTED

@@ -39,11 +39,16 @@ class Seats(Wire, frozen=True):
 
 
 def get_seats(genesis: Genesis, state: StateReader) -> Seats:
-    """Return the current seats. If the genesis lists none, its validators get keyless seats."""
+    """Return the current seats."""
     if (stored := state.get(SEATS, Seats)) is not None:
         return stored
+    return Seats(list_first_seats(genesis), [], [])
+
+
+def list_first_seats(genesis: Genesis) -> list[Seat]:
+    """Return the founders' seats, which have no keys if the genesis lists none."""
     named = (make_keyless_seat(validator.party) for validator in genesis.validators)
-    return Seats(list(genesis.seats or named), [], [])
+    return list(genesis.seats or named)
 
 
 def make_keyless_seat(name: str) -> Seat:

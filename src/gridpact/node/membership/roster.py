@@ -24,7 +24,12 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.elections import ELECTIONS
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.ledger.rules.interfaces import rules_version
-from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, make_keyless_seat
+from gridpact.ledger.rules.seats import (
+    GOVERNANCE_SINCE,
+    get_seats,
+    list_first_seats,
+    make_keyless_seat,
+)
 from gridpact.node.membership.accepted_keys import (
     HistoryVerifier,
     close_rotations,
@@ -65,7 +70,7 @@ class Roster:
         self._rotations = read_rotations(home)
         self._known = read_known_seats(home, genesis)
         if self._known is None and genesis.app_version >= GOVERNANCE_SINCE:
-            founders = genesis.seats or [make_keyless_seat(v.party) for v in genesis.validators]
+            founders = list_first_seats(genesis)
             self._known = KnownSeats(genesis_hash(genesis).hex(), 0, founders, [])
         self._publish()
 
@@ -92,6 +97,23 @@ class Roster:
         """Whether an election can leave some seats without a vote."""
         return self._genesis.voting in ELECTIONS
 
+    @property
+    def has_certificates(self) -> bool:
+        """Whether the replicas pass signatures on, as they do to tolerate Byzantine faults."""
+        return protocol_of(self._settings.engine).finality is not Finality.CRASH
+
+    def find_changed_seats(self) -> KnownSeats | None:
+        """Return the newest known seats, or None while they are those of the genesis."""
+        known = self._known
+        is_changed = known and (known.former or known.live != list_first_seats(self._genesis))
+        return known if is_changed else None
+
+    def learn(self, known: KnownSeats) -> None:
+        """Adopt the seats that a trusted peer reports, unless newer ones are known."""
+        is_newer = self._known is None or known.height > self._known.height
+        if is_newer and known.chain == genesis_hash(self._genesis).hex():
+            self._adopt(known)
+
     def has_seat(self, name: str) -> bool:
         """Return whether a validator has a seat, with or without a vote."""
         return self._known is not None and any(seat.name == name for seat in self._known.live)
@@ -107,15 +129,14 @@ class Roster:
 
     def make_verifier(self, keys: dict[str, bytes]) -> HistoryVerifier:
         """Return the replica's verifier, given the result of `list_keys`, which may be updated."""
+        if not self.has_certificates:
+            return HistoryVerifier(keys, [])  # only fresh frames are verified, so no old key counts
         # Old commits need the founders' first keys. The replica certifies their successors itself.
         founders = {
             seat.name: find_current_key(self._rotations, seat.name, seat.consensus_key)
             for seat in self._genesis.seats
         }
-        # Without Byzantine faults no signature is passed on, so an old key is never needed.
-        has_certificates = protocol_of(self._settings.engine).finality is not Finality.CRASH
-        rotations = self._rotations if has_certificates else []
-        return HistoryVerifier(ChainMap(founders, keys), rotations)
+        return HistoryVerifier(ChainMap(founders, keys), self._rotations)
 
     def note_commit(self, proof: bytes) -> None:
         """Retire the accepted rotations' old keys whose successors have signed this commit."""
@@ -133,7 +154,7 @@ class Roster:
         """Adopt the ledger's seats, unless newer ones are known.
 
         Args:
-            voters: the voters of the replica's configuration; empty if they are not known yet.
+            voters: the validators that the replica still needs; empty if they are not known yet.
 
         Raises:
             StoreError: `seats.json` cannot be written.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from pathlib import Path
 
 import msgspec
@@ -11,8 +12,11 @@ from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_durably
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash, genesis_to_json
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.voting import ELECTIONS, FIXED
+from gridpact.node.health.stored_state import StoredState
 from gridpact.node.membership.accepted_keys import (
     AcceptedRotation,
     HistoryVerifier,
@@ -20,7 +24,7 @@ from gridpact.node.membership.accepted_keys import (
     read_rotations,
     write_rotations,
 )
-from gridpact.node.membership.layout import GENESIS, LINK_KEY, SIGNER
+from gridpact.node.membership.layout import GENESIS, LEDGER, LINK_KEY, SIGNER
 from gridpact.node.membership.roster import Roster
 from gridpact.node.membership.settings import (
     NODE,
@@ -35,6 +39,7 @@ from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer import make_key
 from gridpact.node.signer.key_ring import find_key, select_key
 from gridpact.node.signer.keyfile import Rotation, check_rotation
+from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.commit_proofs import TrustAnchor
 
 RETIRED = "retired-{name}"
@@ -177,11 +182,7 @@ def check_voting(genesis: Genesis, engine: str, where: str) -> None:
     chosen = ENGINES[engine]
     if genesis.voting not in ELECTIONS or chosen.elects:
         return
-    reason = (
-        "sends no blocks to validators without a vote"
-        if chosen.weighted
-        else "selects its voters itself"
-    )
+    reason = "gives every validator a vote" if chosen.weighted else "selects its voters itself"
     supported = [
         name for name, candidate in ENGINES.items() if candidate.network and candidate.elects
     ]
@@ -199,6 +200,15 @@ def _check_limits(genesis: Genesis, where: str) -> None:
             f"{size} bytes together; a log entry holds at most {size_max}; lower them"
         )
         raise InputError([Problem(where, text)])
+
+
+def rotates_on_ledger(home: Path, engine: str) -> bool:
+    """Return whether the keys of seats change by transaction, under the rules of this folder."""
+    if not (home / LEDGER).exists():
+        return ENGINES[engine].follows_seats(read_genesis(home / GENESIS).app_version)
+    with closing(LedgerStore.open(home / LEDGER, writable=False)) as store:
+        version = rules_version(rules_of(store.genesis), StoredState(store))
+    return ENGINES[engine].follows_seats(version)
 
 
 def accept_rotation(home: Path, rotation: Rotation) -> str:
@@ -224,7 +234,7 @@ def accept_rotation(home: Path, rotation: Rotation) -> str:
         text = "belongs to no validator: none has its old key, or it is not signed with that key"
         raise InputError([Problem("rotation", text)])
     seats = [seat for seat in roster.list_live() if seat.name == name and seat.consensus_key]
-    if seats and ENGINES[settings.engine].changes_seats:
+    if seats and rotates_on_ledger(home, settings.engine):
         text = (
             f"the key of {name} is on the ledger; it runs `gridpact validator signer rotate` on "
             "its own"

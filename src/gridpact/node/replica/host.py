@@ -85,8 +85,8 @@ class Host:
         """Called before the effects of a step that persists or commits something."""
         self._view, self.records, self._send, self._emit = view, records, send, emit
         self._timers: dict[str, asyncio.TimerHandle] = {}
-        weights = view.leadership().weights
-        self._leadership = Leadership(0, "", ready=False, weights=weights)
+        # Without the rotated keys, so that the first report names them.
+        self._leadership = replace(view.leadership(), term=0, leader="", ready=False, rotated=())
         self._ended = False
 
     def start(self) -> None:
@@ -115,8 +115,8 @@ class Host:
         return dict(self._leadership.weights)
 
     def is_voter(self, name: str) -> bool:
-        """Return whether a validator has a vote, as far as the replica has reported."""
-        return any(name == voter for voter, _ in self._leadership.weights)
+        """Return whether a validator has a vote or may need one, as far as the replica knows."""
+        return name in self._leadership.participants
 
     def read_snapshot(self) -> bytes:
         """Return the data of the snapshot with which the log begins; see `View.snapshot`."""

@@ -11,7 +11,7 @@ from random import Random, SystemRandom
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.protocol import Origin, Position, Promises
-from gridpact.consensus.state_machine import Met, Parted
+from gridpact.consensus.state_machine import Met, Parted, Seated
 from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.genesis_files import genesis_hash
@@ -30,6 +30,7 @@ from gridpact.node.replica.host import Host
 from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.keys import SwitchingSigner
 from gridpact.node.replica.records import Records
+from gridpact.node.replica.seat_gossip import send_seats
 from gridpact.node.replica.thread import NetworkThread, StartedHost
 from gridpact.node.replica.trace import Recorder
 from gridpact.node.replica.wal import WriteAheadLog
@@ -146,6 +147,13 @@ async def make_network(
         stack.push_async_callback(mesh.close)
         if guard is not None:
             guard.start(host, mesh)
+        notify_guard = mesh.connected
+
+        def on_connected(peer: str) -> None:
+            send_seats(roster, mesh.send, peer)
+            notify_guard(peer)
+
+        mesh.connected = on_connected
         with listening_on(own.host, own.port, home / NODE, _OTHER_ADDRESS):
             await mesh.start()
 
@@ -154,6 +162,13 @@ async def make_network(
             for name in sorted(contacts.symmetric_difference(mesh.peers)):
                 host.feed(Parted(name) if name in contacts else Met(name))
                 contacts.symmetric_difference_update([name])
+            announce_seats()
+
+        def announce_seats() -> None:
+            if roster.is_governed and ENGINES[settings.engine].changes_seats:
+                host.feed(Seated(tuple(sorted(contacts))))
+                for peer in contacts:
+                    send_seats(roster, mesh.send, peer)
 
         def on_dismissal(peer: str) -> None:
             dismissed_by.add(peer)
@@ -167,6 +182,7 @@ async def make_network(
         _update_peers(roster.peers, mesh, keys)
         roster.changed = lambda peers: thread.schedule(partial(update_peers, peers))
         host.start()
+        announce_seats()
         return host, send_frame, stack.pop_all().aclose
     raise AssertionError  # an exit stack swallows nothing
 

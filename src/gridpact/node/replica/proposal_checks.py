@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
-from gridpact.consensus.state_machine import Judge, Judged, Keys
-from gridpact.ledger.app.application import Application
-from gridpact.ledger.rules.seats import get_seats
-from gridpact.node.replica.keys import list_rotated_keys
+from gridpact.consensus.state_machine import Judge, Judged
+from gridpact.node.replica.keys import list_newcomer_keys, list_rotated_keys
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
 
@@ -16,16 +14,6 @@ ACCEPTED = b"\x00"
 """Placeholder block ID that reports success when a validation request contains no block."""
 QUESTIONS_MAX = 64
 """Maximum number of proposals that await validation; beyond it the oldest is dropped."""
-
-
-def list_newcomer_keys(application: Application, weights: tuple[tuple[str, int], ...]) -> Keys:
-    """Return the ledger's consensus keys of those voters that the genesis does not name."""
-    genesis = application.genesis
-    newcomers = dict(weights).keys() - {validator.party for validator in genesis.validators}
-    seats = get_seats(genesis, application.state.draft(application.phase))
-    return tuple(
-        sorted((seat.name, seat.consensus_key) for seat in seats.active if seat.name in newcomers)
-    )
 
 
 class ProposalChecks:
@@ -51,14 +39,16 @@ class ProposalChecks:
             self._waiting.append(question)
             return
         wanted = self._weights()
-        if wanted and question.weights and question.weights != wanted:
+        # Where the ledger names no voters, a block may have any, but no leader may request others.
+        is_checked = wanted or not question.payload
+        if is_checked and question.weights and question.weights != wanted:
             subject = b""
         # Proofs and catching-up replicas trust these keys, so the leader must not choose them.
         application = self._ledger.application
         if not question.payload and question.keys != list_newcomer_keys(application, wanted):
             subject = b""
         # This also rejects a block that would be committed with a key that the ledger has retired.
-        if question.rotated != list_rotated_keys(self._ledger):
+        if question.rotated != list_rotated_keys(application):
             subject = b""
         accuracy = () if question.payload else application.carbon_accuracy
         self._network.feed(Judged(question.token, subject, accuracy))

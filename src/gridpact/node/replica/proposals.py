@@ -19,10 +19,9 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.clock import read_header_time_s
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.blocks import ForwardedTransactions, Item, encode_message
-from gridpact.node.replica.keys import list_rotated_keys
+from gridpact.node.replica.keys import follows_seats, list_newcomer_keys, list_rotated_keys
 from gridpact.node.replica.mempool import Pool
 from gridpact.node.replica.peer_clocks import PeerClocks
-from gridpact.node.replica.proposal_checks import list_newcomer_keys
 from gridpact.node.replica.reads import APPLICATION_CHANNEL
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
@@ -109,8 +108,8 @@ class Proposals:
     @property
     def _needs_change(self) -> bool:
         """Whether the ledger has other voting weights or keys than the replica."""
-        weights, current = self._weights(), (self.leadership.weights, self.leadership.rotated)
-        return bool(weights) and (weights, list_rotated_keys(self._ledger)) != current
+        weights, current = self._weights(), (self.leadership.seats, self.leadership.rotated)
+        return bool(weights) and (weights, list_rotated_keys(self._ledger.application)) != current
 
     def follow(self, leadership: Leadership) -> bool:
         """Record the leader and voters; return whether the leader or the term changed."""
@@ -120,7 +119,7 @@ class Proposals:
             _log.info("voting weights changed", weights=voters, is_voter=self._name in voters)
             if self._name in voters and self._name not in dict(before.weights):
                 _log.info("validator has a vote")
-        has_changed = (leadership.weights, leadership.rotated) != (before.weights, before.rotated)
+        has_changed = (leadership.seats, leadership.rotated) != (before.seats, before.rotated)
         if leadership.ready and (not before.ready or has_changed):
             self._proposed = 0  # any proposal in flight has been resolved
         if (leadership.term, leadership.leader) == (before.term, before.leader):
@@ -185,12 +184,12 @@ class Proposals:
         Args:
             idle: whether the chain is idle, so that an empty block may prove the last one.
         """
-        if idle and self.is_bft and not self._is_behind():
+        if idle and not self._is_behind():
             self._report_stall()
         if not self.leadership.ready or self._proposed or self._is_behind():
             return
         if self._needs_change:
-            wanted, rotated = self._weights(), list_rotated_keys(self._ledger)
+            wanted, rotated = self._weights(), list_rotated_keys(self._ledger.application)
             self._proposed = next(self._tokens)
             keys = list_newcomer_keys(self._ledger.application, wanted)
             self._network.feed(Reconfigure(self._proposed, wanted, keys, rotated))
@@ -211,7 +210,8 @@ class Proposals:
     def _report_stall(self) -> None:
         """Report a leader that stalls an idle chain, for example to avoid its own removal."""
         self._idle_ticks += 1
-        if self._idle_ticks >= STALLED_TICKS and self._has_own_work:
+        is_watched = self.is_bft or follows_seats(self._ledger.application)
+        if is_watched and self._idle_ticks >= STALLED_TICKS and self._has_own_work:
             self._network.feed(Overdue())
 
     def _may_set_time(self) -> bool:

@@ -36,15 +36,17 @@ from gridpact.node.replica.blocks import encode_message
 from gridpact.node.replica.engine import ReplicaEngine
 from gridpact.node.replica.folders import check_voting, read_genesis, trusted_by, wal_path
 from gridpact.node.replica.host import ReplicaOutput
+from gridpact.node.replica.keys import follows_seats
 from gridpact.node.replica.log_purge import purge_log
 from gridpact.node.replica.network import make_network
 from gridpact.node.replica.newcomers import watch_members
 from gridpact.node.replica.proposals import Weights
 from gridpact.node.replica.reads import APPLICATION_CHANNEL
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
+from gridpact.node.replica.seat_gossip import SEATS_CHANNEL, receive_seats
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
-from gridpact.node.signer.key_ring import erase_keys_before
+from gridpact.node.signer.key_ring import advance_to_key, erase_keys_before
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
@@ -69,6 +71,8 @@ class ReplicaValidator(Validator):
         check_voting(genesis, self.settings.engine, str(home / GENESIS))
         self.roster = Roster(home, self.settings, genesis)
         self._rotated: Keys = ()
+        self._home, self._genesis = home, genesis
+        self._seat_key = b""
         self._watching: asyncio.Task[None] | None = None
         if (home / LEDGER).exists():
             store = LedgerStore.open(home / LEDGER)
@@ -77,6 +81,7 @@ class ReplicaValidator(Validator):
         try:
             self.ledger = ReplicatedLedger(store, self.settings.engine)
             self.roster.follow(self.ledger.application, ())
+            self._follow_own_key()
         except BaseException:
             store.close()
             raise
@@ -99,14 +104,12 @@ class ReplicaValidator(Validator):
         self.engine.failed = self._on_failure
         self._network.statuses = self.engine.statuses
         self.engine.advanced = self._follow_seats
-        is_byzantine = protocol_of(self.settings.engine).finality is not Finality.CRASH
-        trusted = trusted_by(home) if is_byzantine else None
+        trusted = trusted_by(home) if self.roster.has_certificates else None
         self.engine.catch_up = LedgerSync(
             self.ledger, others, self._send_message, self.engine.after_block, trusted
         )
         super().__init__(self.settings.name, self.engine, self.engine.led_rounds.waited_for)
-        self._home, self._genesis = home, genesis
-        if ENGINES[self.settings.engine].changes_seats:
+        if follows_seats(self.ledger.application):
             self._network.voters = dict(self._weights())
         if not wal_path(home, self.settings.engine).exists():
             # A new log is filled by peers, which may not have erased everybody yet.
@@ -163,20 +166,30 @@ class ReplicaValidator(Validator):
         return is_purged and not self.engine.is_catching_up
 
     def _follow_seats(self) -> None:
-        voters = dict(self.engine.leadership.weights)
+        voters = self.engine.leadership.participants
         self.roster.follow(self.ledger.application, voters)
-        if voters and ENGINES[self.settings.engine].changes_seats:
+        if voters and follows_seats(self.ledger.application):
             self._network.note_voters(voters)
+        self._follow_own_key()
+
+    def _follow_own_key(self) -> None:
+        """Sign with the key in `seats.json`, unless the replica certifies and selects its keys."""
+        if self.roster.has_certificates:
+            return
+        for seat in self.roster.list_live():
+            if seat.name == self.settings.name and seat.consensus_key != self._seat_key:
+                advance_to_key(self._home / SIGNER, seat.consensus_key)
+                self._seat_key = seat.consensus_key
 
     def _weights(self) -> Weights:
         """Return the next block's voting weights, from the ledger or, on old chains, `node.json`.
 
-        The result is empty if the protocol chooses its voters itself.
+        A protocol that selects a committee gets the seats, or nothing while they cannot change.
         """
-        if not ENGINES[self.settings.engine].weighted:
-            return ()
         application = self.ledger.application
         weights = tuple(application.engine_state.validators)
+        if not ENGINES[self.settings.engine].weighted:
+            return tuple((name, 1) for name, _ in weights) if follows_seats(application) else ()
         if self._genesis.released is None:
             return weights
         return self.settings.weights_at(application.height, dict(weights))
@@ -224,6 +237,12 @@ class ReplicaValidator(Validator):
     def _on_frame(self, peer: str, channel: int, data: bytes) -> None:
         if channel in COPY_CHANNELS:
             self._receive_copy(channel, peer, data)
+        elif channel == SEATS_CHANNEL:
+            try:
+                receive_seats(self.roster, self.ledger.application.height, peer, data)
+                self._follow_own_key()
+            except GridpactError as error:
+                self._on_failure(error)
         else:
             self.engine.on_message(peer, data)
 

@@ -66,6 +66,13 @@ def select_key(folder: Path, public: bytes) -> bool:
     return True
 
 
+def advance_to_key(folder: Path, public: bytes) -> None:
+    """Activate a key unless a later one is active, and erase its predecessors."""
+    if (find_key(folder, public) or 0) > read_settings(folder).key:
+        select_key(folder, public)
+    erase_keys_before(folder, public)
+
+
 def erase_keys_before(folder: Path, public: bytes) -> None:
     """Delete the predecessors of a key that is in force, so that they cannot be stolen later."""
     last = min(find_key(folder, public) or 0, read_settings(folder).key)

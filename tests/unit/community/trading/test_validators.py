@@ -114,12 +114,6 @@ def test_a_newcomer_is_told_that_it_needs_a_proposal(network):
     assert_refused(network, "has no seats.json", "community", "join", network / "coop", *arguments)
 
 
-def test_an_engine_with_fixed_seats_has_no_newcomers(network):
-    apply(network / "coop", "coop", "--engine", "raft")
-    arguments = "community", "join", network / "coop", "--genesis", network / "c/genesis.json"
-    assert_refused(network, "raft cannot add validators", *arguments)
-
-
 @pytest.mark.parametrize(
     "options",
     [

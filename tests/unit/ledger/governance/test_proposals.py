@@ -297,10 +297,12 @@ def test_a_market_with_carbon_keeps_a_validator_that_allocates_it():
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_only_pbft_and_cometbft_change_their_validators(engine):
-    bench = consortium(engine=engine)
+@pytest.mark.parametrize("rules", [8, 9])
+def test_every_network_changes_its_validators_from_rules_9(engine, rules):
+    bench = Bench(consortium().genesis, engine=engine, rules=rules)
     candidate = bench.candidate(*propose(bench, "a", changes(remove=["d"])))
-    expected = Verdict.ACCEPTED if engine in {"pbft", "cometbft"} else Verdict.SEATS_FIXED
+    is_able = ENGINES[engine].network if rules == 9 else engine in {"pbft", "cometbft"}
+    expected = Verdict.ACCEPTED if is_able else Verdict.SEATS_FIXED
     assert bench.application.check_tx(candidate) == expected
 
 

@@ -240,8 +240,8 @@ def test_one_validator_alone_is_a_network(tmp_path: Path, genesis: Genesis) -> N
 @pytest.mark.parametrize(
     ("engine", "reason"),
     [
-        ("raft", "sends no blocks to validators without a vote"),
-        ("weighted-raft", "sends no blocks to validators without a vote"),
+        ("raft", "gives every validator a vote"),
+        ("weighted-raft", "gives every validator a vote"),
         ("improved-pbft", "selects its voters itself"),
         ("ea-dpos", "selects its voters itself"),
     ],

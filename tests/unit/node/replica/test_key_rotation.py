@@ -5,7 +5,9 @@ from __future__ import annotations
 import shutil
 
 import pytest
+from tests.support import governance
 from tests.support.ledger_harness import Bench, genesis_with
+from tests.support.searches import cases
 from tests.unit.apps.cli.small_run import call
 from tests.unit.node.replica.test_membership import FOUNDERS, Consortium, open_store, run
 from tests.unit.node.replica.test_validator import until
@@ -13,15 +15,20 @@ from tests.unit.node.replica.test_validator import until
 from gridpact.consensus.pbft.certificates import rotates_keys
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.anchoring.transactions import chain_key
+from gridpact.ledger.governance.types import Admission
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.node import SimulatedKeys
+from gridpact.node.guard.files import write_evidence
+from gridpact.node.guard.witness import Evidence
 from gridpact.node.health.conditions import Monitor
 from gridpact.node.membership.layout import GENESIS, LEDGER, SIGNER
-from gridpact.node.replica import retained_blocks
-from gridpact.node.signer import show
+from gridpact.node.replica import accept_rotation, retained_blocks, trusted_by
+from gridpact.node.replica.folders import rotates_on_ledger
+from gridpact.node.signer import add_key, show
 from gridpact.node.signer.folder import list_keys
 from gridpact.node.verification.anchoring import next_anchors
 from gridpact.node.verification.audit import audit_ledger
+from gridpact.node.verification.commit_proofs import check_decision, decision_bytes, prove_decision
 from gridpact.operations.key_rotation import build_rotation
 from gridpact.simulation.outsourcing.parent_chain import registration_of
 
@@ -111,3 +118,59 @@ def test_a_statement_cannot_replace_a_key_on_the_ledger(network, tmp_path):
     folder = shutil.copytree(network.homes["f4"] / SIGNER, tmp_path / "stolen")
     assert call("signer", "rotate", folder, "-o", statement).code == 0
     assert call("signer", "accept", network.homes["f2"], statement).code == 2
+
+
+@cases("engine", ["raft", "improved-pbft", "ea-dpos"], ["weighted-raft", "sdbft", "score-dpos"])
+def test_after_rules_9_one_double_signer_rotates_and_another_is_replaced(
+    tmp_path, monkeypatch, engine
+):
+    """f4 holds the evidence. It misses all changes, and then knows none of its peers' keys."""
+    network = Consortium(tmp_path, engine, rules=8)
+    homes, bench = network.homes, network.bench
+
+    def list_accused() -> list[str]:
+        return [case.validator for case in network.running["f4"].report_signing().evidence]
+
+    async def work() -> None:
+        await network.join(*FOUNDERS)
+        await network.stop(*FOUNDERS)
+        statement = add_key(homes["f2"] / SIGNER, None)
+        for name in FOUNDERS:
+            accept_rotation(homes[name], statement)
+        evidence = [Evidence(name, show(homes[name] / SIGNER).public, "1") for name in ("f1", "f2")]
+        write_evidence(homes["f4"] / SIGNER, evidence)
+        await network.start(*FOUNDERS)
+        await network.decide(bench.register("ann"), at="f4")
+        assert list_accused() == ["f1", "f2"]
+        await network.stop("f4")
+        await network.adopt(governance.changes(rules=9), FOUNDERS)
+        assert [rotates_on_ledger(homes[name], engine) for name in ("f1", "f4")] == [True, False]
+
+        body = build_rotation(homes["f2"], network.seats["f2"].consensus_key, None)
+        assert body.consensus_key != statement.new_public
+        await network.decide(bench.write("f2", Kind.ROTATE_SEAT_KEY, body), at="f2")
+        admission = Admission(network.seats["n1"], bench.keys.pair("n1")[0])
+        await network.adopt(governance.changes(admit=[admission]), FOUNDERS)
+        await network.join("n1", like="f1")
+        await network.decide(bench.register("bob"), at="n1")
+        assert "n1" not in network.running["f1"].engine.leadership.participants
+        await network.decide(governance.take_seat(bench, "n1"), at="n1")
+        for name in ("n1", "f3"):
+            await rotate(network, name)
+        await network.adopt(governance.changes(remove=["f1"]), ["f2", "f3", "f4", "n1"])
+        await network.decide(bench.register("cyd"), at="n1")
+
+        await network.stop("f1", "f3")
+        await network.start("f4")
+        await network.decide(bench.register("dan"), at="f4")
+        assert list_accused() == []
+
+    monkeypatch.setattr(retained_blocks, "PART_BLOCKS", 3)
+    run(network, work())
+    for name in ("f4", "n1"):
+        assert audit_ledger(homes[name] / LEDGER).violations == []
+    if "raft" not in engine:
+        with open_store(network, "f2") as store:
+            for height in range(1, store.height()):
+                proof = decision_bytes(prove_decision(store, height))
+                assert check_decision(proof, trusted_by(homes["f1"])).height == height

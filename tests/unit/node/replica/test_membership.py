@@ -44,21 +44,24 @@ NEWCOMERS = ["n1", "n2", "n3", "n4"]
 class Consortium(Network):
     """A network whose genesis has seats, and the candidates that will join it."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, engine: str = "pbft", rules: int | None = None) -> None:
+        self.engine = engine
         names = FOUNDERS + NEWCOMERS
         self.homes = {name: folder / name for name in names}
         self.running, self.seats, self.proposals = {}, {}, 0
         for name, port in zip(names, free_ports("127.0.0.1", len(names)), strict=True):
-            keys = ValidatorKeys.generate(name, "pbft", "127.0.0.1", port)
+            keys = ValidatorKeys.generate(name, engine, "127.0.0.1", port)
             keys.write(self.homes[name])
             self.seats[name] = keys.candidate.to_seat()
         seats = [self.seats[name] for name in FOUNDERS]
-        self.bench = Bench(replace(decided_by(FOUNDERS, SimulatedKeys(7)), version=5, seats=seats))
+        self.bench = Bench(
+            replace(decided_by(FOUNDERS, SimulatedKeys(7)), version=5, seats=seats), rules=rules
+        )
 
     async def join(self, *names: str, like: str = "") -> None:
         for name in names:
             home, seat = self.homes[name], self.seats[name]
-            write_seated_home(home, self.bench.genesis, "pbft", seat, self.homes.get(like))
+            write_seated_home(home, self.bench.genesis, self.engine, seat, self.homes.get(like))
         await self.start(*names)
 
     async def adopt(self, changes: Changes, voters: list[str]) -> None:
@@ -71,7 +74,7 @@ class Consortium(Network):
 
     async def wait_for_voters(self, voters: list[str]) -> None:
         engines = [self.running[name].engine for name in voters]
-        await until(lambda: all(list(dict(e.leadership.weights)) == voters for e in engines))
+        await until(lambda: all(list(dict(e.leadership.seats)) == voters for e in engines))
 
     async def wait_until_idle(self) -> None:
         ledgers = [validator.ledger for validator in self.running.values()]

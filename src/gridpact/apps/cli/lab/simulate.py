@@ -67,6 +67,12 @@ def simulate(
             help="Restore one of four validators from an older copy, while another is Byzantine.",
         ),
     ] = False,
+    seats: Annotated[
+        bool,
+        typer.Option(
+            "--seats", help="Admit and remove validators, and change their weights and keys."
+        ),
+    ] = False,
     orders: Annotated[
         int | None,
         typer.Option(
@@ -84,7 +90,7 @@ def simulate(
     if orders is not None:
         others = {"--seeds": seeds != ALL_SEEDS, "--faults": faults is not None}
         others |= {"--keep": keep is not None, "--stop-ms": stop_ms is not None, "--twins": twins}
-        others["--rollbacks"] = rollbacks
+        others |= {"--rollbacks": rollbacks, "--seats": seats}
         _explore_orderings(
             protocol, profile, orders, [name for name, is_set in others.items() if is_set], as_json
         )
@@ -94,6 +100,8 @@ def simulate(
     request, first, end = _parse_request(protocol, profile, seeds, faults, keep, stop_ms, twins)
     if rollbacks:
         request = _add_rollbacks(request)
+    if seats:
+        request = _add_seats(request)
     with progress_bar("simulating", quiet=as_json) as progress:
         report = run_seeds(request, first, end, progress=progress)
     if as_json:
@@ -197,6 +205,18 @@ def _add_rollbacks(request: Request) -> Request:
     return replace(request, rollbacks=True)
 
 
+def _add_seats(request: Request) -> Request:
+    """Return the request with changes of validators; raise InputError if it cannot have them."""
+    from gridpact.consensus.raft import Profile
+    from gridpact.lab.simulator.schedule import SEAT_ENGINES
+
+    is_engine = request.protocol in SEAT_ENGINES and request.profile is Profile.HARDENED
+    if not is_engine or request.rollbacks:
+        text = f"needs one of {', '.join(SEAT_ENGINES)}, without --profile and --rollbacks"
+        raise InputError([Problem("--seats", text)])
+    return replace(request, seats=True)
+
+
 def _parse_seed_range(seeds: str, problems: list[Problem]) -> tuple[int, int]:
     first, colon, end = seeds.partition(":")
     if not (colon and first.isdecimal() and end.isdecimal() and first.isascii() and end.isascii()):
@@ -233,6 +253,7 @@ def _encode_report(report: Report) -> dict[str, object]:
         "joins": report.joins,
         "removals": report.removals,
         "rotations": report.rotations,
+        "reweightings": report.reweightings,
         "seeds_with_join_and_removal": report.seeds_with_both,
     }
 
@@ -254,6 +275,8 @@ def _print_report(report: Report) -> None:
         )
     if report.rotations:
         typer.echo(f"{report.rotations:,} keys were rotated")
+    if report.reweightings:
+        typer.echo(f"the weights changed {report.reweightings:,} times")
     for heading, findings in (
         ("violations", report.violations),
         ("no progress after the faults ended", report.liveness_failures),

@@ -228,7 +228,7 @@ def rotate(
 ) -> None:
     """Replace a validator's signing key. It keeps its name, its seat and its roles.
 
-    On pbft and cometbft, run it once while the validator is running. In a fixed validator set it
+    Run it once while the validator is running. If the ledger does not carry the keys, it
     writes a statement, which every validator, this one last, passes to
     `gridpact validator signer accept`. See `gridpact manual keys`.
 

@@ -12,6 +12,7 @@ from gridpact.consensus.dpos.agents.messages import Round, Word
 from gridpact.consensus.dpos.hardened.queue import Proposers, Queue
 from gridpact.consensus.pbft.improved.points import group_size
 from gridpact.consensus.pbft.members import Members
+from gridpact.consensus.pbft.reconfiguration import Change
 
 Words = Sequence[tuple[str, Word, bytes]]
 """Triples of (sender, turn report, signature), sorted by sender."""
@@ -39,6 +40,7 @@ class ElectedCommittee(Proposers):
             notes = Round(Queue(sorted(weights), []), merits, bytes(32), "", [])
         super().__init__(weights, notes.queue)
         self.seed, self.merits, self.accuracy = notes.seed, dict(notes.merits), notes.accuracy
+        self.reserve = tuple(sorted(self.merits.keys() - self.weights.keys()))
         f = self.max_faults(len(self.names))
         self.supervisors = self.rank(self.names)[: 2 * f + 1]
         """Source: the members with the highest right. Ours: 2f + 1, so that most are correct."""
@@ -46,6 +48,16 @@ class ElectedCommittee(Proposers):
     def after(self, weights: Mapping[str, int], notes: bytes) -> Members:
         """Return the committee, merits and seed that result from a `Change`."""
         return type(self)(weights, read_round(notes))
+
+    def reseat(self, seats: Iterable[str], view: int) -> Change:
+        """Return the change to other seats. Members stay, and vacancies go to the highest right."""
+        merits = {name: self.merits.get(name, Merit()) for name in seats}
+        by_right = sort_by_right(merits, merits, self.seed, self.accuracy)
+        members_first = sorted(by_right, key=lambda name: name not in self.weights)
+        names = sorted(members_first[: group_size(len(merits))])
+        queue = self.next_queue(view, names, [])
+        notes = Round(queue, sorted(merits.items()), self.seed, "", [], self.accuracy)
+        return Change([(name, 1) for name in names], round_bytes(notes))
 
     def rank(self, names: Iterable[str]) -> list[str]:
         """Sort validators by descending supervisor right."""

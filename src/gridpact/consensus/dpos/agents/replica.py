@@ -5,8 +5,6 @@ from __future__ import annotations
 from hashlib import sha256
 from typing import Any, cast
 
-import msgspec
-
 from gridpact.consensus.dpos.agents.credit import Accuracy, draw, update_merits, wins
 from gridpact.consensus.dpos.agents.members import ElectedCommittee, Words, read_round, round_bytes
 from gridpact.consensus.dpos.agents.messages import Round, Word
@@ -14,16 +12,14 @@ from gridpact.consensus.dpos.hardened.queue import Equivocation, is_proved
 from gridpact.consensus.dpos.hardened.replica import QueueVoting, ScoreReplica
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.improved.points import group_size
-from gridpact.consensus.pbft.messages import PrePrepare
-from gridpact.consensus.pbft.reconfiguration import Change, is_own, read_change
+from gridpact.consensus.pbft.reconfiguration import Change, is_own
 from gridpact.consensus.pbft.replica import Receivers
 from gridpact.consensus.pbft.state import State
-from gridpact.consensus.pbft.voting import OWN_SUBJECT
-from gridpact.consensus.state_machine import Judge, Judged, Reconfigure, Refused
+from gridpact.consensus.state_machine import Judge, Judged
 
 
 class AgentVoting(QueueVoting):
-    """Queue voting in which the protocol, not the application, determines the committee."""
+    """Queue voting in which agents elect the committee among the application's seats."""
 
     def __init__(self, state: State) -> None:
         super().__init__(state)
@@ -51,9 +47,12 @@ class AgentVoting(QueueVoting):
         """Whether this replica may propose; to end a turn it needs carbon accuracy scores."""
         return super().may_propose and not self._lacks_accuracy
 
-    def on_reconfigure(self, request: Reconfigure) -> None:
-        """Reject the request: the application cannot change the committee."""
-        self._state.effects.append(Refused(request.token, self._state.leader))
+    def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
+        """Build the change to other seats, which needs neither reports nor evidence."""
+        return self._elected.reseat(dict(weights), self._state.view)
+
+    def _is_change_to(self, seats: tuple[tuple[str, int], ...], change: Change) -> bool:
+        return change == self._change(seats)
 
     def _request_accuracy(self) -> None:
         """Ask the application for the accuracy of each validator's carbon results so far."""
@@ -117,6 +116,7 @@ class AgentVoting(QueueVoting):
             (name, *self._words[name])
             for name in sorted(self._words.keys() & self._elected.merits.keys())
             if self._words[name][0].height == height
+            and self._state.is_still_signed(name, *self._words[name])
         ]
         return self._derive_change(evidence, self._state.name, words)
 
@@ -134,20 +134,15 @@ class AgentVoting(QueueVoting):
         notes = Round(queue, sorted(merits.items()), seed, holder, list(words), self._accuracy)
         return Change([(name, 1) for name in names], round_bytes(notes))
 
-    def _validate_change(self, proposal: PrePrepare) -> None:
-        """Accept a proposed committee only if the turn is over and its evidence leads to it."""
+    def _validate_turn_end(self, change: Change) -> None:
+        """Validate the proposed committee once the accuracy is known."""
         if self._lacks_accuracy:
             self._request_accuracy()
-            return
-        change = read_change(proposal.payload)
-        is_valid = self._is_due and change is not None and self._is_valid_change(change)
-        self.on_judged(self._validation_token, OWN_SUBJECT if is_valid else b"")
+        else:
+            super()._validate_turn_end(change)
 
     def _is_valid_change(self, change: Change) -> bool:
-        try:
-            notes = read_round(change.notes)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
-            return False
+        notes = read_round(change.notes)
         state, evidence = self._state, notes.queue.doubled
         vouches, height = state.framing.vouches, state.period.height
         return (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import cast
 
-import msgspec
+from msgspec.structs import replace
 
 from gridpact.consensus.dpos.hardened.queue import (
     BANNED_ELECTIONS,
@@ -18,11 +18,10 @@ from gridpact.consensus.dpos.hardened.queue import (
 from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import Answer, Certificate, Commit, Prepare, PrePrepare
-from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_change
+from gridpact.consensus.pbft.reconfiguration import Change, change_bytes
 from gridpact.consensus.pbft.replica import PbftReplica
 from gridpact.consensus.pbft.state import Slot, State
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
-from gridpact.consensus.state_machine import Judge
 
 TURN_BLOCKS = 8
 """Blocks per turn, including the internal block that ends it.
@@ -51,16 +50,22 @@ class QueueVoting(Voting):
     def end_turn(self) -> None:
         """Propose the block that hands over to the next proposer, if the turn is over."""
         if self._is_due and self.may_propose:
-            self._propose(change_bytes(self._change(self._members.voters)))
+            change = self._build_turn_end(self._members.voters, self._list_evidence())
+            self._propose(change_bytes(replace(change, rotated=self._state.period.rotated)))
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
         """Build the membership change that ends this turn, with new equivocation evidence."""
+        return self._build_turn_end(weights, self._list_evidence())
+
+    def _list_evidence(self) -> list[Equivocation]:
+        """Return the uncommitted evidence, except that which a key rotation has made unprovable."""
         # Only equivocation earns a ban this long, so its evidence is committed already.
         convicted = {
             name for name, remaining in self._members.queue.banned if remaining > BANNED_ELECTIONS
         }
         evidence = [self._doubled[name] for name in sorted(self._doubled.keys() - convicted)]
-        return self._build_turn_end(weights, evidence)
+        keys, vouches = self._state.period.keys, self._state.framing.vouches
+        return [proof for proof in evidence if proof.name not in keys or is_proved(proof, vouches)]
 
     def _build_turn_end(
         self, weights: tuple[tuple[str, int], ...], evidence: list[Equivocation]
@@ -77,21 +82,17 @@ class QueueVoting(Voting):
         else:
             super()._validate_block(proposal)
 
-    def _validate_change(self, proposal: PrePrepare) -> None:
-        """Validate a membership change; ask the application only if voters or weights differ."""
-        change = read_change(proposal.payload)
-        if change is None or not self._is_valid_change(change):
-            self.on_judged(self._validation_token, b"")
-        elif tuple(change.voters) != self._members.voters:
-            self._state.effects.append(Judge(self._validation_token, b"", tuple(change.voters)))
-        else:
-            self.on_judged(self._validation_token, OWN_SUBJECT if self._is_due else b"")
+    def _is_change_to(self, seats: tuple[tuple[str, int], ...], change: Change) -> bool:
+        """Return whether the change ends the turn correctly, as every change of seats does."""
+        return self._is_valid_change(change)
+
+    def _validate_turn_end(self, change: Change) -> None:
+        """Accept the next queue only if the turn is over and its evidence leads to that queue."""
+        is_valid = self._is_due and self._is_valid_change(change)
+        self.on_judged(self._validation_token, OWN_SUBJECT if is_valid else b"")
 
     def _is_valid_change(self, change: Change) -> bool:
-        try:
-            evidence = read_queue(change.notes).doubled
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
-            return False
+        evidence = read_queue(change.notes).doubled
         names = [proof.name for proof in evidence]
         # The leader is not trusted: its evidence is verified, and the change is recomputed from it.
         return (

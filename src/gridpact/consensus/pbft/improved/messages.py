@@ -34,3 +34,13 @@ class Turn(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=T
 
 
 ImprovedMessage = PbftMessage | Present
+
+_decode_turn = msgspec.msgpack.Decoder(Turn).decode
+
+
+def read_turn(notes: bytes) -> Turn | None:
+    """Decode the notes of a change; return None if they are malformed."""
+    try:
+        return _decode_turn(notes)
+    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        return None

@@ -6,28 +6,30 @@ from gridpact.consensus.pbft.improved.committee import Group
 from gridpact.consensus.pbft.improved.messages import Present
 from gridpact.consensus.pbft.improved.rotation import Turns
 from gridpact.consensus.pbft.messages import PrePrepare
-from gridpact.consensus.pbft.reconfiguration import read_change
+from gridpact.consensus.pbft.reconfiguration import Change, read_change
 from gridpact.consensus.pbft.replica import PbftReplica, Receivers
 from gridpact.consensus.pbft.state import State
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
-from gridpact.consensus.state_machine import Compact, Effect, Event, Reconfigure, Refused
+from gridpact.consensus.state_machine import Compact, Effect, Event, Seated
 
 
 class TurnVoting(Voting):
-    """Voting in which the protocol, not the application, determines the committee."""
+    """Voting in which points select the committee among the application's seats."""
 
     def __init__(self, state: State) -> None:
         super().__init__(state)
         self.turns = Turns(state)
 
-    def on_reconfigure(self, request: Reconfigure) -> None:
-        """Reject the request: the application cannot change the committee."""
-        self._state.effects.append(Refused(request.token, self._state.leader))
+    def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
+        return self.turns.reseat(dict(weights))
 
     def _validate_change(self, proposal: PrePrepare) -> None:
+        """Accept a valid rotation, and validate anything else as a change of seats."""
         change = read_change(proposal.payload)
-        is_valid = change is not None and self.turns.is_valid(change)
-        self.on_judged(self._validation_token, OWN_SUBJECT if is_valid else b"")
+        if change is not None and self.turns.is_valid(change):
+            self.on_judged(self._validation_token, OWN_SUBJECT)
+        else:
+            super()._validate_change(proposal)
 
     def end_turn(self) -> None:
         """Propose the next committee if a rotation is due."""
@@ -51,6 +53,8 @@ class ImprovedReplica(PbftReplica):
         """Process one event, and attest a checkpoint when the host takes a snapshot."""
         if isinstance(event, Compact):
             self._voting.turns.on_checkpoint(event.height, event.data)
+        elif isinstance(event, Seated):
+            self._voting.turns.admits_contacts = False
         return super().step(event, now_ms)
 
     def _after_event(self) -> None:

@@ -7,13 +7,18 @@ forge one.
 
 from __future__ import annotations
 
+from collections.abc import Collection
+from typing import cast
+
 import msgspec
+from msgspec.structs import replace
 
 from gridpact.consensus.frames import signature_of
-from gridpact.consensus.pbft.improved.messages import Present, Turn
+from gridpact.consensus.pbft.improved.committee import Group
+from gridpact.consensus.pbft.improved.messages import Present, Turn, read_turn
 from gridpact.consensus.pbft.improved.points import group_size, next_group, next_points
 from gridpact.consensus.pbft.messages import digest_of
-from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_change
+from gridpact.consensus.pbft.reconfiguration import Change, change_bytes
 from gridpact.consensus.pbft.state import State
 from gridpact.consensus.pbft.views import replaced_in
 
@@ -21,7 +26,6 @@ Presents = list[tuple[str, Present, bytes]]
 """Triples of (sender, attestation, signature), sorted by sender."""
 
 _encode = msgspec.msgpack.Encoder().encode
-_decode = msgspec.msgpack.Decoder(Turn).decode
 
 
 class Turns:
@@ -33,12 +37,14 @@ class Turns:
         """The last two attestations of each validator, with their signatures for this replica."""
         self.is_due = False
         """Whether a newer checkpoint exists, so that all had time to attest the previous one."""
+        self.admits_contacts = True
+        """Whether any connected replica may join the reserve, because the ledger has no seats."""
 
     def on_checkpoint(self, height: int, summary: bytes) -> None:
         """Attest a checkpoint to the committee."""
         state = self._state
         points = self._points()
-        newcomers = sorted(state.contacts - points.keys())
+        newcomers = sorted(state.contacts - points.keys()) if self.admits_contacts else []
         attestation = Present(0, height, digest_of(summary), newcomers)
         self._keep(state.name, attestation, state.framing.signature(attestation, state.name))
         for peer in state.members.names:
@@ -66,6 +72,7 @@ class Turns:
                 for peer in known
                 for present, signature in self._presents[peer]
                 if (present.height, present.digest) == (own.height, own.digest)
+                and self._state.is_still_signed(peer, present, signature)
             ]
             change = self._change(name, presents)
             if change is not None:
@@ -75,7 +82,7 @@ class Turns:
     def is_valid(self, change: Change) -> bool:
         """Return whether a proposed rotation follows from validly signed attestations."""
         state = self._state
-        turn = _decode_turn(change)
+        turn = read_turn(change.notes)
         return (
             turn is not None
             and change == self._change(turn.holder, turn.presents)
@@ -106,35 +113,32 @@ class Turns:
         replaced = [
             members.starter(state.view - back - 1) for back in range(replaced_in(state.view))
         ]
-        new_points = next_points(points, names, replaced)
-        group = next_group(members.names, new_points)
-        for name in set(group).difference(members.names):
-            new_points[name] = group_size(len(new_points))
-        notes = Turn(state.view, holder, presents, sorted(new_points.items()))
+        change = self._select_committee(next_points(points, names, replaced), holder, presents)
+        return replace(change, rotated=state.period.rotated)
+
+    def reseat(self, seats: Collection[str]) -> Change:
+        """Return the change to other seats. Validators keep their points; newcomers have none."""
+        before, last = self._points(), self._last_turn()
+        points = {name: min(before.get(name, 0), group_size(len(seats))) for name in seats}
+        # The last attestations are carried over, so that their checkpoint is not scored again.
+        return self._select_committee(points, last.holder, last.presents)
+
+    def _select_committee(self, points: dict[str, int], holder: str, presents: Presents) -> Change:
+        """Return the change to the committee with the best points; new members get the maximum."""
+        current = self._state.members.names
+        group = next_group(current, points)
+        promoted = {name: len(group) for name in group if name not in current}
+        notes = Turn(self._state.view, holder, presents, sorted((points | promoted).items()))
         return Change([(name, 1) for name in group], _encode(notes))
 
     def _points(self) -> dict[str, int]:
         """Return the reputation points of all validators before this turn."""
-        turn = self._last_turn()
-        if turn is not None:
-            return dict(turn.points)
-        first = self._state.members
-        size = group_size(len(self._state.first))
-        return {name: size if name in first.weights else 0 for name in self._state.first}
+        return dict(self._last_turn().points)
 
     def _last_scored_height(self) -> int:
         """Return the height of the checkpoint that the last rotation scored."""
-        turn = self._last_turn()
-        return turn.presents[0][1].height if turn is not None else 0
+        presents = self._last_turn().presents
+        return presents[0][1].height if presents else 0
 
-    def _last_turn(self) -> Turn | None:
-        committed = self._state.history.latest.shown
-        change = None if committed is None else read_change(committed.payload)
-        return None if change is None else _decode_turn(change)
-
-
-def _decode_turn(change: Change) -> Turn | None:
-    try:
-        return _decode(change.notes)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
-        return None
+    def _last_turn(self) -> Turn:
+        return cast(Group, self._state.members).turn

@@ -32,6 +32,15 @@ class DelegateReplica(PbftReplica):
             Shown: self._voting.on_shown,
         }
 
+    def _dispatch_buffered(self) -> None:
+        """Handle the echoes first: their senders count on them to prevent a conflicting vote."""
+        for peer, frames in list(self._early.items()):
+            for data in list(frames):
+                if isinstance(self._framing.read_unverified(data), Claim):
+                    frames.remove(data)
+                    self._receive(peer, data)
+        super()._dispatch_buffered()
+
     def _on_claim(self, peer: str, message: Claim, data: bytes) -> None:
         """Verify an echoed leader vote, and blame the view if the leader equivocated."""
         self._voting.check_delay(peer, message.height)

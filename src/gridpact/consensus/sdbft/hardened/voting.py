@@ -12,6 +12,7 @@ from gridpact.consensus.frames import signature_of
 from gridpact.consensus.pbft.messages import Commit, Prepare, digest_of
 from gridpact.consensus.pbft.records import Locked
 from gridpact.consensus.pbft.state import Slot, State
+from gridpact.consensus.pbft.views import epoch_of
 from gridpact.consensus.pbft.voting import Voting
 from gridpact.consensus.sdbft.hardened.messages import Claim, Shown
 from gridpact.consensus.state_machine import Late, SetTimer
@@ -151,7 +152,9 @@ class SynchronousVoting(Voting):
             locked is not None and locked.view >= certificate.view
         ):
             return
-        if not state.checker.is_prepared(certificate):
+        # Removed delegates and retired keys can still sign certificates of their own epoch.
+        is_current = epoch_of(certificate.view) == epoch_of(state.view)
+        if not is_current or not state.checker.is_prepared(certificate):
             state.suspect(peer, data)
             return
         # A lock is replaced only by one of a later view, and must survive a restart.

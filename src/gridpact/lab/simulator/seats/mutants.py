@@ -1,19 +1,25 @@
-"""Mutants of PBFT's reconfiguration with one bug each, which `SeatsTrial` must detect."""
+"""Mutants of reconfiguration with one bug each, which `SeatsTrial` must detect."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from typing import cast
 
 from gridpact.consensus.frames import CertifiedKeys
 from gridpact.consensus.pbft import PbftReplica
 from gridpact.consensus.pbft.certificates import Checker
+from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import Certificate, PrePrepare
 from gridpact.consensus.pbft.state_transfer import StateTransfer
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
+from gridpact.consensus.raft import Membership, RaftReplica
+from gridpact.consensus.raft.leader import LeaderRole
 from gridpact.consensus.state_machine import Effect, Judge
 from gridpact.consensus.votes import Vouches, build_vouch_check
-from gridpact.lab.simulator.seats.trial import CHECKPOINTS, MEMBERSHIP
-from gridpact.lab.simulator.subjects import MakeReplica, with_parts
+from gridpact.lab.simulator.seats.ledger import MEMBERSHIP
+from gridpact.lab.simulator.seats.trial import CHECKPOINTS
+from gridpact.lab.simulator.subjects import OF_PBFT, MakeReplica, with_parts
 from gridpact.lab.simulator.trial import LIVENESS
 
 
@@ -116,6 +122,48 @@ class RetiredKeyVoting(Voting):
     def _validate_block(self, proposal: PrePrepare) -> None:
         token, voters = self._validation_token, self._state.members.voters
         self._state.effects.append(Judge(token, proposal.payload, voters, (), _AnyKeys()))
+
+
+class OldQuorumMembers(Members):
+    """Also accepts a quorum of the voters from before the last change."""
+
+    previous: Members | None = None
+
+    def after(self, weights: Mapping[str, int], notes: bytes) -> Members:
+        """Return the next membership, which remembers this one."""
+        members = cast(OldQuorumMembers, super().after(weights, notes))
+        members.previous = self.previous if weights == self.weights else self
+        return members
+
+    def is_quorum(self, names: Iterable[str]) -> bool:
+        """Count the votes by the new weights, and then by the old ones."""
+        voters = list(names)
+        return super().is_quorum(voters) or bool(self.previous and self.previous.is_quorum(voters))
+
+
+class OldQuorumLeader(LeaderRole):
+    """Also commits with a quorum of the configuration from before the last change."""
+
+    def decide(self) -> None:
+        """Count the acknowledgements by the old weights, and then by the new ones."""
+        state = self._state
+        _, previous = state.log.configurations[-2:][0]
+        matched = {peer: progress.matched for peer, progress in self.progress.items()}
+        old = Membership(previous, state.rules.quorum)
+        reached = old.reached(matched | {state.name: state.durable})
+        if reached > state.commit and state.log.term_at(reached) == state.term:
+            self._advance(reached)
+        else:
+            super().decide()
+
+
+def count_old_quorum(engine: str) -> MakeReplica:
+    """Return an engine's mutant that still counts the old quorum after a change of validators."""
+    if engine not in OF_PBFT:
+        return with_parts(RaftReplica, leading_kind=OldQuorumLeader)
+    replica = OF_PBFT[engine].replica_kind
+    members = type("OldQuorum", (OldQuorumMembers, replica.members_kind), {})
+    return with_parts(replica, members_kind=members)
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from random import Random
 
+from gridpact.consensus.engines import ENGINES
 from gridpact.consensus.state_machine import Keys
 from gridpact.lab.simulator.schedule import KEYS_NAME, Plan
 
@@ -24,6 +25,8 @@ class Seats:
     former: tuple[str, ...] = ()
     rotations: tuple[str, ...] = ()
     """The validator of each key rotation so far."""
+    scores: tuple[int, ...] = ()
+    """The weight of each voter; empty if all are 1."""
 
     def name_key(self, name: str) -> str:
         """Return the name under which the keyring holds a validator's current key."""
@@ -41,8 +44,8 @@ class Seats:
 
     @cached_property
     def weights(self) -> tuple[tuple[str, int], ...]:
-        """The voting weights, which are all 1."""
-        return tuple((name, 1) for name in self.active)
+        """The voting weights."""
+        return tuple(zip(self.active, self.scores or [1] * len(self.active), strict=True))
 
 
 def draw_script(plan: Plan, random: Random) -> list[Seats]:
@@ -61,7 +64,28 @@ def draw_script(plan: Plan, random: Random) -> list[Seats]:
             # The longest-serving validator mostly goes first, so that the founders disappear.
             former.append(active.pop(0 if random.random() < 0.7 else random.randrange(len(active))))
         script.append(Seats(tuple(sorted(active)), (), tuple(former)))
+    if plan.protocol in ENGINES:
+        return _vary(script, plan, random)
     return _add_rotations(script, random) if plan.protocol == KEYS_NAME else script
+
+
+def _vary(script: list[Seats], plan: Plan, random: Random) -> list[Seats]:
+    """Insert a rotation or new weights after some changes, and merge others with the next one."""
+    # As on a real ledger, a Byzantine replica never has so much weight that a quorum needs it.
+    weight_range = (4, 5) if plan.rules is None else (1, 40)
+    varied = script[:1]
+    for step in script[1:]:
+        if not step.joining and step is not script[-1] and random.random() < 0.2:
+            continue
+        seats = replace(step, rotations=varied[-1].rotations)
+        varied.append(seats)
+        if random.random() < 0.3:
+            rotating = random.sample(seats.active, random.choice((1, 1, 3)))
+            varied.append(replace(seats, rotations=(*seats.rotations, *rotating)))
+        elif ENGINES[plan.protocol].weighted and random.random() < 0.4:
+            scores = tuple(random.randint(*weight_range) for _ in seats.active)
+            varied.append(replace(seats, scores=scores))
+    return varied
 
 
 def _add_rotations(script: list[Seats], random: Random) -> list[Seats]:

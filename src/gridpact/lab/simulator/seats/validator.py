@@ -22,6 +22,7 @@ from gridpact.consensus.state_machine import (
     Reconfigure,
     Refused,
     Restore,
+    Seated,
     Send,
 )
 from gridpact.lab.simulator.faults import CHANGE_TOKENS
@@ -71,6 +72,7 @@ class Validator:
         known: The replica's verifier, which learns the key of each peer that is connected.
         payloads: All committed payloads, from which a snapshot's position is derived.
         certified: Returns the newcomers' and the rotated keys that a change must certify.
+        list_rotated: Returns the true rotated keys, under which blocks must be committed.
         disconnects: Whether removed validators are disconnected at all.
         keeps_keys: Whether it is a Byzantine leader that proposes blocks instead of rotations.
     """
@@ -83,15 +85,19 @@ class Validator:
         payloads: Sequence[bytes],
         certified: Callable[[Seats], tuple[Keys, Keys]],
         *,
+        list_rotated: Callable[[Seats], Keys],
         disconnects: bool,
         keeps_keys: bool,
     ) -> None:
         self._keeps_keys = keeps_keys
+        self._list_rotated = list_rotated
         self._replica, self._script, self._known = replica, script, known
         self._payloads, self._certified, self._disconnects = payloads, certified, disconnects
         self.position = 0
         """Number of commands that this validator has executed."""
         self.peers: set[str] = set()
+        self._pending: list[Effect] = []
+        """Effects of changed connections, which the next step returns."""
         self._snapshot: Compact | None = None
         """A snapshot that is still being written while a key changes."""
         self._invalid = 0
@@ -110,11 +116,12 @@ class Validator:
         self._known.names.update(names)
         for name in sorted(set(names) - self.peers):
             self.peers.add(name)
-            self._replica.step(Met(name), self._replica.state.now_ms)
+            self._pending += self._replica.step(Met(name), self._replica.state.now_ms)
 
     def start(self, now_ms: int) -> list[Effect]:
         """Start the replica."""
-        return self._handle(self._replica.start(now_ms))
+        effects = self._replica.start(now_ms)
+        return self._handle(effects + self._replica.step(Seated(tuple(sorted(self.peers))), now_ms))
 
     def step(self, event: Event, now_ms: int) -> list[Effect]:
         """Pass an event to the replica. A pending membership change precedes every block."""
@@ -122,17 +129,19 @@ class Validator:
             return []
         if isinstance(event, Judged) and event.token == self._invalid:
             event = Judged(event.token, b"")
-        effects: list[Effect] = []
+        effects, self._pending = self._pending, []
         replica, seats = self._replica, self.seats
         is_due = isinstance(event, Propose | Overdue) and replica.may_propose
         period = replica.state.period
-        if seats.rotated != period.rotated and isinstance(event, Compact):
+        rotated = self._list_rotated(seats)
+        if rotated != period.rotated and isinstance(event, Compact):
             self._snapshot = event
-            return []
-        if seats.rotated == period.rotated and self._snapshot is not None:
-            effects, self._snapshot = replica.step(self._snapshot, now_ms), None
-        wanted = seats.weights, period.rotated if self._keeps_keys else seats.rotated
-        if is_due and wanted != (period.members.voters, period.rotated):
+            return self._handle(effects)
+        if rotated == period.rotated and self._snapshot is not None:
+            effects += replica.step(self._snapshot, now_ms)
+            self._snapshot = None
+        wanted = seats.weights, period.rotated if self._keeps_keys else rotated
+        if is_due and wanted != (period.members.seats, period.rotated):
             change = Reconfigure(CHANGE_TOKENS, seats.weights, *self._certified(seats))
             effects += [e for e in replica.step(change, now_ms) if not isinstance(e, Refused)]
         return self._handle([*effects, *replica.step(event, now_ms)])
@@ -146,13 +155,13 @@ class Validator:
             elif type(effect) is Restore:
                 count = int.from_bytes(effect.data[:8], "big")
                 self._move_to(advance(0, self._payloads[:count]))
-            elif type(effect) is Judge and not self._is_valid(effect):
+            elif type(effect) is Judge and effect.weights and not self._is_valid(effect):
                 self._invalid = effect.token
         if self._disconnects:
             for name in self.seats.former:
-                if name in self.peers and name not in self._replica.state.members.weights:
+                if name in self.peers and name not in dict(self._replica.state.members.seats):
                     self.peers.remove(name)
-                    self._replica.step(Parted(name), self._replica.state.now_ms)
+                    self._pending += self._replica.step(Parted(name), self._replica.state.now_ms)
         return kept
 
     def _move_to(self, position: int) -> None:
@@ -162,6 +171,6 @@ class Validator:
 
     def _is_valid(self, question: Judge) -> bool:
         seats = self.seats
-        rotated = question.rotated if self._keeps_keys else seats.rotated
+        rotated = question.rotated if self._keeps_keys else self._list_rotated(seats)
         keys = ((), rotated) if question.payload else self._certified(seats)
         return (question.weights, question.keys, question.rotated) == (seats.weights, *keys)
