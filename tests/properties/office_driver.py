@@ -199,9 +199,11 @@ class Sequence:
         delivered = model.FEED_IN_CENTS
         return SETTINGS_TEXT.format(options=self.options, prices=prices, delivered=delivered)
 
+    def write_member_table(self):
+        return self.community.write_table(self.with_numbers, self.rng)
+
     def send_table(self):
-        table = self.community.write_table(self.with_numbers, self.rng)
-        path = self.write_file("members.csv", table)
+        path = self.write_file("members.csv", self.write_member_table())
         self.run(lambda office: apply_update(office, update_of(office, path), self.key))
 
     def send_readings(self, days):

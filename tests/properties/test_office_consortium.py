@@ -1,16 +1,21 @@
 """The random sequences of sharing and contracts, on one computer and under a consortium's rules."""
 
 from collections import Counter
+from random import Random
 
 import pytest
 from tests.properties.office_contract_driver import MarketSequence
 from tests.properties.office_contract_model import HOLDERS
 from tests.properties.office_driver import Sequence, run_sequence
+from tests.support.consortium import approve_by_partners
 from tests.support.searches import seeds
 from tests.support.sharing_consortium import compare_readings, create_consortium
+from tests.support.trading_community import run
 
 from gridpact.community.database.pseudonyms import Pseudonyms
+from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.membership.terms import point_id
+from gridpact.community.office import Office
 
 
 class Twin:
@@ -27,6 +32,10 @@ class Twin:
         super().send_close(month, attempts)
         self.rng.setstate(state)
 
+    def write_member_table(self):
+        """Keep the order of the rows, which the invoice numbers follow."""
+        return self.community.write_table(self.with_numbers, Random(self.seed))
+
     def list_cents(self):
         return {
             number: (item["kind"], item["cancels"], [line["net_cents"] for line in item["lines"]])
@@ -35,7 +44,7 @@ class Twin:
 
 
 class OnValidators(Twin):
-    """Has a witness that gets the office's files, and compares them before each close."""
+    """Before each close, the witness compares its files, and the partners agree to new prices."""
 
     def create(self, market):
         create_consortium(self.folder, self.write_settings(), market)
@@ -46,6 +55,9 @@ class OnValidators(Twin):
 
     def send_close(self, month, attempts=4):
         compare_readings(self.folder)
+        if check_agreed_prices(Office.open(self.folder)):
+            number = run("proposal", "new", self.folder, "--prices").split()[1]
+            approve_by_partners(self.folder, number)
         super().send_close(month, attempts)
 
 
