@@ -11,7 +11,7 @@ from tests.support.dishonest_bookings import (
     record_the_first_prices,
     sum_counted_nano,
 )
-from tests.support.dishonest_office import build_member, build_membership, build_term
+from tests.support.dishonest_office import INVENTED_KEY, build_member, build_membership, build_term
 from tests.support.dishonest_readings import HYDRO_POINT, HYDRO_WH, UNCONFIRMED, build_true_readings
 from tests.support.ledger_harness import UNIT
 from tests.support.trading_community import day_file, run
@@ -33,6 +33,7 @@ from gridpact.ledger.days.types import (
     EndDay,
     GridPrices,
     PriceWindow,
+    SetMemberKey,
     SettleDay,
     SettleGridDay,
     SettleTimedDay,
@@ -59,6 +60,8 @@ def build_settlement(day, period=PERIOD, price=PRICE_MICRO, paid=PRICE_MICRO):
 
 def enter_the_true_files(network):
     network.office.require(*map(build_member, ("hydro", *VOTERS)))
+    own_key = SetMemberKey(MARKET, VOTERS[0], INVENTED_KEY.public, 1, 0)
+    network.office.require((Kind.MEMBER_KEY, own_key, None))
     for day in (network.held_day, network.day):
         network.office.require(*build_true_readings(network, day))
         run("community", "import", network.witness, day_file(network.parent, day))

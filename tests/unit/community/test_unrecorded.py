@@ -12,7 +12,6 @@ from random import Random
 import pytest
 from tests.support.community_folder import day_file, join, statement, take
 from tests.support.consortium import key_of
-from tests.support.price_cases import build_flat_prices
 from tests.support.restored_office import (
     JULY,
     JUNE,
@@ -640,7 +639,6 @@ def test_forged_entries_are_reversed_and_bill_nobody(folder):
     steal(
         folder,
         (Kind.PAYOUT, Deposit("m3", 0), MoneyPayload(MILLION, "")),
-        (Kind.DECLARE_PRICES, build_flat_prices(1), None),
         (Kind.SETTLE_DAY, SettleDay(MARKET, "2020-01-01", "past", 1, 1, 0, 0), None),
         *(
             (Kind.DAY_ENERGY, ReportDay(MARKET, "m1", day, 1), DayEnergy(1, [unknown]))

@@ -122,24 +122,29 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
                 "The office has recorded the first prices without a vote. {prices}",
                 prices=join_messages("; ", *describe_prices(get_agreed_prices(view))),
             )
-        case NoticeKind.OWN_PRICE if not notice.amount_nano:
-            text = Message("The own price of {member} ends or is zero", member=member)
-        case NoticeKind.OWN_PRICE:
-            text = Message(
-                "A metering point of {member} has its own price of up to {price}",
-                member=member,
-                price=describe_price(notice.amount_nano // 1000),
-            )
-        case NoticeKind.NEW_HOLDER:
-            text = Message(
-                "A metering point changes its holder, and is now that of {member}", member=member
-            )
-        case NoticeKind.CONTRACT_PRICE:
-            text = Message(
-                "A contract for the energy of {member} has the high price of {price}",
-                member=member,
-                price=describe_price(notice.amount_nano // 1000),
-            )
-    if notice.day <= _NO_START:
-        return text
-    return Message("{change}, from {day}", change=text, day=date.fromisoformat(notice.day))
+        case NoticeKind.OWN_PRICE | NoticeKind.NEW_HOLDER | NoticeKind.CONTRACT_PRICE:
+            text = _describe_new_terms(notice, member)
+            if notice.day <= _NO_START:
+                return text
+            return Message("{change}, from {day}", change=text, day=date.fromisoformat(notice.day))
+
+
+def _describe_new_terms(notice: Notice, member: str | Message) -> Message:
+    price = describe_price(notice.amount_nano // 1000)
+    if notice.kind == NoticeKind.NEW_HOLDER:
+        return Message(
+            "A metering point changes its holder, and is now that of {member}", member=member
+        )
+    if notice.kind == NoticeKind.CONTRACT_PRICE:
+        return Message(
+            "A contract for the energy of {member} has the high price of {price}",
+            member=member,
+            price=price,
+        )
+    if not notice.amount_nano:
+        return Message("The own price of {member} ends or is zero", member=member)
+    return Message(
+        "A metering point of {member} has its own price of up to {price}",
+        member=member,
+        price=price,
+    )

@@ -62,16 +62,22 @@ def _list_rows(table: PriceTable | None) -> Iterator[tuple[Message, Message]]:
                 subject = (
                     Message("{price} in “{name}”", price=label, name=item.name) if item else label
                 )
-                yield subject, join_messages(", ", *map(_describe_step, steps))
+                # Voters must see that such a first price also holds before its date.
+                reaches_back = key == "delivered" or (key == "shared" and item is None)
+                first = _describe_step(steps[0], reaches_back=reaches_back)
+                yield subject, join_messages(", ", first, *map(_describe_step, steps[1:]))
     if len(names := [item.name for item in table.time_of_day]) > 1:
         yield Message("Precedence where hours overlap"), join_messages(", ", *names)
 
 
-def _describe_step(step: PriceStep) -> Message:
+def _describe_step(step: PriceStep, *, reaches_back: bool = False) -> Message:
     price = describe_price(step.price_micro_per_kwh)
     if step.first_day <= FIRST_DATE.isoformat():
         return price
-    return Message("{amount} from {day}", amount=price, day=date.fromisoformat(step.first_day))
+    day = date.fromisoformat(step.first_day)
+    if reaches_back:
+        return Message("{amount} from {day} and before", amount=price, day=day)
+    return Message("{amount} from {day}", amount=price, day=day)
 
 
 def _describe_hours(item: TimeOfDayPrices) -> Message:

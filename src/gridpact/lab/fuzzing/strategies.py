@@ -114,7 +114,9 @@ class Shapes:
                 st.tuples(st.just(index), part) for index, part in enumerate(parts, -len(parts))
             ]
             changed = st.builds(_replace_item, again, st.one_of(changes))
-            return st.one_of(changed, changed, changed, again, drawn)
+            mixed = st.one_of(changed, changed, changed, again, drawn)
+            # The function hides the strategy's repr, which grows exponentially with nested structs.
+            return st.none().flatmap(lambda _: mixed)
         return st.one_of(*[again] * 6, drawn)
 
     def _any(self, shape: inspect.Type, name: str) -> st.SearchStrategy[Plain]:

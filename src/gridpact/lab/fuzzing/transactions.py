@@ -271,7 +271,8 @@ class _Run:
         load, partner = self._load, self._genesis.validators[-1].party
         standard, exempt = (VatTable([VatRate("", "status", permille)]) for permille in (200, 0))
         yield load.sign(OPERATOR, Kind.DECLARE_VAT, DeclareVat(standard))
-        yield load.sign(partner, Kind.ACKNOWLEDGE_NOTICES, AcknowledgeNotices(MARKET, [1]))
+        numbers = list(range(1, len(load.members) + 2))  # The initial deposits have taken some.
+        yield load.sign(partner, Kind.ACKNOWLEDGE_NOTICES, AcknowledgeNotices(MARKET, numbers))
         proposal = ProposeOversight(OversightChanges([], 0, [exempt]), 0, INT64_MAX, "")
         yield load.sign(partner, Kind.PROPOSE_OVERSIGHT, proposal)
         prices = PriceSet(*([PriceStep("", price)] for price in (120_000, 100_000, 0, 0)))

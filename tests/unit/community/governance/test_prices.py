@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 from msgspec.structs import replace
-from tests.support.community_folder import day_file, take
+from tests.support.community_folder import ADA, day_file, join, take
 from tests.support.consortium import found_consortium
 from tests.support.sepa_office import TABLE, close_month
 from tests.support.sharing_consortium import found_sharing
@@ -89,6 +89,19 @@ def test_an_invoiced_period_keeps_its_prices_until_a_vote_and_a_correction(partn
     assert get_settled_prices(partners.open(), JUNE).shared == 120_000
     run("community", "correct", partners.office, "2026-06", "prices")
     assert get_settled_prices(partners.open(), JUNE).shared == 130_000
+
+
+def test_a_handover_with_an_own_price_needs_no_vote_but_is_listed(partners):
+    header, *rows = TABLE.splitlines()
+    newcomer = f"4;Eva Lang;{ADA};Verbrauch;01.01.2090;;;;;20"
+    join(
+        partners.open(),
+        "\n".join([f"{header};Preis ct/kWh", *(f"{row};" for row in rows), newcomer]),
+    )
+    notices = json.loads(run("validator", "approval", "list", partners.third, "--json"))["notices"]
+    assert [(item["kind"], item["member"], item["day"]) for item in notices[1:]] == [
+        (kind, "m4", "2090-01-01") for kind in ("own_price", "new_holder")
+    ]
 
 
 def test_enacted_prices_supersede_their_rivals(partners):

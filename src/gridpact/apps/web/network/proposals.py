@@ -187,9 +187,9 @@ def _read_candidate(form: Form, content: bytes) -> list[Candidate]:
 
 def _list_kinds(folder: Path, view: StoreView) -> list[str]:
     """Return the kinds of proposal that this ledger and this software allow."""
-    changes_seats = ENGINES[find_engine(view.store)].changes_seats
     has_policy = separates_duties(rules_of(view.genesis), view)
     version = rules_version(rules_of(view.genesis), view)
+    changes_seats = ENGINES[find_engine(view.store)].follows_seats(version)
     has_oversight = has_policy and version >= OVERSIGHT_SINCE
     market = view.genesis.markets[0].market
     has_prices = are_prices_governed(rules_of(view.genesis), view, market) and (
