@@ -120,6 +120,7 @@ def _prove(office: Office, entries: Sequence[_Entry]) -> tuple[str, Message]:
     """Return the ledger proof of a contract's signatures as JSON, and a note on verifying it."""
     # A proof covers one ledger, so a contract has none if it was changed after a move.
     ledger = office.folder / LEDGER
+    proof = None
     for folder in (ledger, *list_predecessors(ledger, office.genesis)):
         with read_ledger(folder) as view:
             proof = prove_contract(view.store, [entry.signature.transaction for entry in entries])

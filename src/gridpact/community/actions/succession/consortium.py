@@ -170,6 +170,7 @@ def begin_attempt(office: Office, move: MoveProposal, key: SigningKey) -> None:
         TransactionRequest(author, Kind.BARRIER, Barrier(0), None),
         TransactionRequest(author, Kind.BEGIN_MOVE, body, None),
     ]
+    verdict = Verdict.NOT_MOVABLE
     for _ in range(_ATTEMPTS):
         if (verdict := send(office.folder / LEDGER, requests)[-1]) == Verdict.ACCEPTED:
             return
