@@ -204,10 +204,10 @@ def _check_limits(genesis: Genesis, where: str) -> None:
 
 def rotates_on_ledger(home: Path, engine: str) -> bool:
     """Return whether the keys of seats change by transaction, under the rules of this folder."""
-    if not (home / LEDGER).exists():
-        return ENGINES[engine].follows_seats(read_genesis(home / GENESIS).app_version)
-    with closing(LedgerStore.open(home / LEDGER, writable=False)) as store:
-        version = rules_version(rules_of(store.genesis), StoredState(store))
+    version = read_genesis(home / GENESIS).app_version
+    if not ENGINES[engine].follows_seats(version) and (home / LEDGER).exists():
+        with closing(LedgerStore.open(home / LEDGER, writable=False)) as store:
+            version = rules_version(rules_of(store.genesis), StoredState(store))
     return ENGINES[engine].follows_seats(version)
 
 

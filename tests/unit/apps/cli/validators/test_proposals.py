@@ -186,7 +186,7 @@ def folder(tmp_path_factory):
         (f"--deputy nobody={DEPUTY_KEY}", "is not one of the validators"),
         ("--no-deputy", "No deputy is named"),
         ("--hand-over", "No deputy is named"),
-        ("--remove validator-4", "only pbft and cometbft can"),
+        ("--remove validator-4", "gridpact manual moving"),
         ("--rules 10", "rules up to version 9, not 10"),
         ("--rules 6", "only rules 10 can follow"),
     ],
