@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 from collections.abc import Sequence
 from datetime import datetime
 from pathlib import Path
@@ -113,6 +114,7 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
                 return
         switch_chain(folder)
         node_key.forget_agents()
+        gc.collect()  # The old validator has reference cycles, and full collections are rare.
 
 
 async def _serve_chain(folder: Path, service: NodeService, metrics: Address | None) -> bool:
