@@ -209,6 +209,11 @@ def test_a_withdrawn_move_changes_nothing_and_later_ones_change_the_engine(netwo
     network.processes.kill(FOURTH)
     network.pause()
     assert call("community", "status", folder).code == 2
+    network.processes.kill(OFFICE)
+    with patch.object(consortium, "RESTART_S", 0):
+        assert "gridpact node" in call("community", "move", folder).err
+    network.start(OFFICE)
+    network.wait_for_peers(2)
     run("proposal", "reject", folder, 1)
     assert call("community", "move", folder).code == 2
     assert Office.open(folder).genesis == before.genesis

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import date
+from enum import Enum
 from typing import TYPE_CHECKING
 
 from msgspec.structs import asdict
@@ -43,7 +44,7 @@ def describe_move(proposal: MoveProposal) -> Iterator[Message]:
     """Describe every choice of a move, and why its last attempt failed."""
     changes = proposal.changes
     yield Message(
-        "Move to a new ledger with the engine {engine} and the voting {voting}",
+        "Move to a new ledger with the engine {engine} and the voting method “{voting}”",
         engine=changes.engine,
         voting=name_voting(changes.voting),
     )
@@ -71,7 +72,8 @@ def describe_move(proposal: MoveProposal) -> Iterator[Message]:
 def _list_rules(market: Market) -> dict[str, object]:
     values: dict[str, object] = {"slot_minutes": market.slot_length_s // 60}
     for rules in filter(None, (market.rules, market.carbon, market.scores)):
-        values |= asdict(rules)
+        for key, value in asdict(rules).items():
+            values[key] = value.name.lower() if isinstance(value, Enum) else value
     return values if market.deviations is None else values | {"deviations": 1}
 
 

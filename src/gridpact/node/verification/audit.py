@@ -87,6 +87,8 @@ def audit_ledger(
         if expected_root and not is_found:
             last = report.record_hash or "missing"
             text = f"no block has the expected hash {expected_root.lower()}; the last one is {last}"
+            if any(item.height is None for item in report.predecessors):
+                text += ". A hash from before the move can be checked only in the office's folder"
             report.violations.append(text)
     except (StoreError, InvariantError) as error:
         report.violations.append(f"replay stopped: {error}")

@@ -149,6 +149,11 @@ def _rate_peer(
     elif hello.chain != (chain := genesis_hash(validator.genesis)):
         problem = f"runs the chain {hello.chain.hex()[:16]}, not {chain.hex()[:16]}"
         remedy = "Both must be started from the same genesis.json."
+        if (result.received and result.received.status.ending) or validator.genesis.succession:
+            remedy = (
+                "After a move by proposal, the node that is behind follows by itself once it runs. "
+                "Otherwise both must be started from the same genesis.json."
+            )
     elif hello.version != validator.link_version:
         problem = f"speaks protocol version {hello.version}, not {validator.link_version}"
         remedy = "Install the same gridpact on both, and check that both use the same engine."

@@ -226,7 +226,7 @@ def _describe_predecessor(audit: PredecessorAudit) -> str:
     if audit.height is None:
         return (
             f"a frozen ledger that was not checked, because {audit.folder} is missing; audit the "
-            "office's folder, since a copy has all old readings and no erasure reaches it"
+            "office's folder instead, and do not copy it, because it has personal data"
         )
     expected = (
         f"; block {audit.expected_height} is the expected one" if audit.expected_height else ""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import shutil
 import time
 from contextlib import suppress
@@ -53,6 +54,8 @@ from gridpact.ledger.succession.types import IMPORT, PendingImport
 from gridpact.node.client.submission import author_of, read_peer_status, require_node, send
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.node.devnet import find_engine
+from gridpact.node.rpc import rpc_socket_path
+from gridpact.node.rpc.server import is_listening
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import read_ledger
 
@@ -67,6 +70,8 @@ LIFETIME_S = 120 * SECONDS_PER_DAY
 """Lifetime of a proposal to move, in which the old market's days must get their monthly files."""
 WAIT_S = 600
 """Time without progress after which the command stops waiting. The validators go on without it."""
+RESTART_S = 45
+"""Time that the office's node may take to change its chain, in which it does not answer."""
 _ATTEMPTS = 5
 _POLL_S = 0.5
 
@@ -186,12 +191,19 @@ def await_successor(folder: Path, report: Callable[[str], None]) -> None:
         InputError: the attempt was cancelled, which opens the office again, or makes no progress.
     """
     seen, deadline = ("waiting for the node to open its ledger", 0), time.monotonic() + WAIT_S
+    running_s = time.monotonic()
     while time.monotonic() < deadline:
         stage: tuple[str, int] | None = seen
         with suppress(GridpactError):  # The node is replacing the ledger.
             stage = _read_stage(folder)
         if stage is None and _is_over(folder):
             return
+        if is_listening(rpc_socket_path(folder)):
+            running_s = time.monotonic()
+        elif time.monotonic() - running_s > RESTART_S:
+            node = shlex.join(["gridpact", "node", str(folder)])
+            text = f"its validator is not running; start `{node}`, and repeat this command"
+            raise InputError([Problem(str(folder), text)])
         if stage is not None and stage != seen:
             if stage[0] != seen[0]:
                 report(stage[0])
