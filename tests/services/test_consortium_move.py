@@ -78,6 +78,14 @@ class Network:
             run("proposal", "approve", self.homes[name], number)
         self.wait_for(lambda view: len(view.value("proposals").proposals[-1].approvals) == 3)
 
+    def change_engine(self, engine):
+        self.wait_for_peers()
+        self.move("--engine", engine)
+        self.approve(consortium.find_open_move(Office.open(self.office)).number)
+        self.move()
+        with read_ledger(self.office / LEDGER) as view:
+            assert view.store.record(view.store.height()).engine == engine
+
     def pause(self):
         """Begin the move as if the absent validator had just failed, and the command was killed."""
         self.wait_for_peers(2)
@@ -199,7 +207,7 @@ def check_interrupted_switches(network, copy):
 @cases(
     "engines",
     [["raft"]],
-    [["cometbft", "weighted-raft", "score-dpos", "improved-pbft", "ea-dpos", "sdbft", "pbft"]],
+    [["weighted-raft", "score-dpos", "improved-pbft", "ea-dpos", "sdbft", "pbft"]],
 )
 def test_a_withdrawn_move_changes_nothing_and_later_ones_change_the_engine(network, engines):
     folder = network.office
@@ -219,12 +227,7 @@ def test_a_withdrawn_move_changes_nothing_and_later_ones_change_the_engine(netwo
     assert Office.open(folder).genesis == before.genesis
     network.start(FOURTH)
     for engine in engines:
-        network.wait_for_peers()
-        network.move("--engine", engine)
-        network.approve(consortium.find_open_move(Office.open(folder)).number)
-        network.move()
-        with read_ledger(folder / LEDGER) as view:
-            assert view.store.record(view.store.height()).engine == engine
+        network.change_engine(engine)
         assert files.bill(Office.open(folder), "m1") == files.bill(before, "m1")
     assert audit_ledger(folder / LEDGER).violations == []
     run("community", "backup", folder, folder.parent / "backups")
@@ -264,3 +267,19 @@ def test_a_running_market_changes_its_voting_and_then_its_design(tmp_path):
     assert day(1) in office.open_days()
     for home in (folder, network.homes[FOURTH]):
         assert audit_ledger(home / LEDGER).violations == []
+
+
+@cases("engines", [["cometbft"]], [["cometbft", "raft"]])
+@pytest.mark.usefixtures("cometbft")
+def test_validators_move_onto_cometbft(tmp_path, engines):
+    folder = tmp_path / "c"
+    run("community", "init", folder, "--name", "Sonnfeld", "--unsealed", "--local-validators", 4)
+    with closing(Processes(tmp_path)) as processes:
+        network = Network(tmp_path, processes)
+        network.start(*NAMES)
+        network.wait_for_peers()
+        files.join(Office.open(folder), TABLE)
+        for engine in engines:
+            network.change_engine(engine)
+    assert len(Office.open(folder).entries.memberships) == 4
+    assert audit_ledger(folder / LEDGER).violations == []
