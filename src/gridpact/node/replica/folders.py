@@ -229,11 +229,13 @@ def accept_rotation(home: Path, rotation: Rotation) -> str:
     keys, old, new = roster.list_keys(), rotation.old_public, rotation.new_public
     chain = genesis_hash(genesis)
     name = next((n for n in keys if check_rotation(rotation, chain=chain, name=n, known=old)), "")
+    seats = [seat for seat in roster.list_live() if seat.name == name and seat.consensus_key]
+    if seats and seats[0].consensus_key == new and rotates_on_ledger(home, settings.engine):
+        return name  # The ledger has brought the key already.
     is_repeated = bool(name) and find_current_key(rotations, name, new) == keys[name]
     if not name or not (old == keys[name] or is_repeated):
         text = "belongs to no validator: none has its old key, or it is not signed with that key"
         raise InputError([Problem("rotation", text)])
-    seats = [seat for seat in roster.list_live() if seat.name == name and seat.consensus_key]
     if seats and rotates_on_ledger(home, settings.engine):
         text = (
             f"the key of {name} is on the ledger; it runs `gridpact validator signer rotate` on "

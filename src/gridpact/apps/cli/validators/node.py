@@ -256,6 +256,10 @@ def rotate(
     path = key_path(folder, settings.key)
     secret = find_passphrase(str(path), None, ask) if is_sealed(path) else None
     if is_on_ledger:
+        if settings.kind not in ("pbft", "cometbft"):
+            # Scripts from before rules 9 pass this file to `signer accept`.
+            statement = endorse_successor(folder, settings.key, secret)
+            write_atomically(out, msgspec.json.encode(statement) + b"\n")
         key = rotate_signing_key(home, secret)
         typer.echo(f"{settings.name} now signs with {key.hex()}; its old key is erased")
         return
