@@ -63,6 +63,10 @@ def find_move_obstacle(
     for terms in changes.terms:
         if not is_date(terms.first_day):
             return Obstacle(Verdict.TERMS_WRONG, f"{terms.first_day} is not a date")
+        # Voters are not shown these, because no command changes them.
+        for name in ("time_zone", "own_supplier"):
+            if getattr(terms, name) != getattr(genesis.terms[0], name):
+                return Obstacle(Verdict.TERMS_WRONG, f"a move cannot change {name}")
         if get_witness(state) and terms.readings != ReadingSource.METERING_OPERATOR:
             return Obstacle(
                 Verdict.WITNESS_WRONG, "a witness needs readings=files; remove it first"

@@ -28,6 +28,7 @@ from gridpact.ledger.policy.moves import (
     CancelMove,
     ConfirmMove,
     Pause,
+    ProposeMove,
 )
 from gridpact.ledger.policy.office import FOUNDER, POLICY, list_office_validators
 from gridpact.ledger.rules.genesis import Succession
@@ -108,6 +109,13 @@ def test_the_roots_must_agree_with_each_other_and_with_the_state():
     bench.accept(confirm(bench, FIRST, wrong), confirm(bench, SECOND, wrong))
     bench.refuse(confirm(bench, LAST, right), Verdict.IMPORT_WRONG)
     bench.refuse(confirm(bench, LAST, wrong), Verdict.IMPORT_WRONG)
+
+
+@pytest.mark.parametrize("hidden", [{"own_supplier": 1}, {"time_zone": "Asia/Tokyo"}])
+def test_a_move_keeps_the_terms_that_voters_do_not_see(hidden):
+    bench = world()
+    body = ProposeMove(replace(CHANGES, terms=[replace(TERMS, **hidden)]), 0, 60, "")
+    bench.refuse(bench.write(FIRST, Kind.PROPOSE_MOVE, body), Verdict.TERMS_WRONG)
 
 
 def test_each_cometbft_node_needs_its_own_id():
