@@ -80,7 +80,8 @@ class Voting:
         if (
             self.may_propose
             and read_change(payload)
-            and self._is_new(request.weights, request.rotated)
+            # A committee ignores weights, so other weights for the same seats change nothing.
+            and self._is_new(self._read_seats(change), request.rotated)
         ):
             self._propose(payload)
         else:
