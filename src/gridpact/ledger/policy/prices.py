@@ -47,7 +47,7 @@ class TimeOfDayPrices(Wire, frozen=True):
     """Prices that replace the common ones at certain hours, from their first `shared` price on."""
 
     name: Name
-    start: Annotated[int, Meta(ge=0, lt=QUARTERS)]
+    start: Annotated[int, Meta(ge=0, le=QUARTERS - 1)]
     end: Annotated[int, Meta(ge=0, le=QUARTERS)]
     """Local time in quarter hours, like `start`. If it is not later, the hours span midnight."""
     weekdays: Annotated[list[Annotated[int, Meta(ge=0, le=6)]], Meta(min_length=1, max_length=7)]
