@@ -71,8 +71,8 @@ class AlteredStatus(StatusExchange):
         super().__init__(lambda: 0)
         self._offset_s, self._fields = offset_s, fields
 
-    def encode(self, dial_error: str = "") -> bytes:
-        status = decode_status(super().encode(dial_error)).status
+    def encode(self, dial_error: str = "", **options) -> bytes:
+        status = decode_status(super().encode(dial_error, **options)).status
         wall_ms = status.wall_ms + 1000 * self._offset_s
         return msgspec.json.encode(msgspec.structs.replace(status, wall_ms=wall_ms, **self._fields))
 
