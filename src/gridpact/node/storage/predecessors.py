@@ -1,4 +1,4 @@
-"""The frozen ledgers that a ledger continues. Whoever ran them keeps them beside its ledger."""
+"""The frozen ledgers that a ledger continues. They are stored beside it."""
 
 from __future__ import annotations
 

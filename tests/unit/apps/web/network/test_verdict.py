@@ -1,4 +1,4 @@
-"""The Ledger page has one verdict, whoever looks at it."""
+"""The Ledger page has one verdict for all visitors."""
 
 import re
 
