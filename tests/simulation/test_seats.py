@@ -82,6 +82,11 @@ def test_every_engine_changes_its_validators_without_a_violation(engine: str, pa
         assert sum(result.reweightings for result in outcomes) >= count / 2
 
 
+@pytest.mark.parametrize("seed", [763, 885])
+def test_removed_founders_commit_their_removal_after_a_restart(seed: int) -> None:
+    assert not request_of("improved-pbft", seed).run(seed).rule
+
+
 @pytest.mark.parametrize("engine", SEAT_ENGINES)
 def test_counting_the_old_quorum_is_detected(engine: str) -> None:
     request = Request(engine, Profile.HARDENED, seats=True)

@@ -56,7 +56,7 @@ class SeatsSubject(ScriptedSubject, PbftSubject):
         return (), tuple(sorted(dict(newcomers + seats.rotated).items()))
 
     def replica(self, host: Host, random: Random) -> Replica:
-        """Recover a validator, which knows only the addresses of the current seats."""
+        """Recover a validator, which knows only the current seats and its own last members."""
         known = KnownKeys(self._keys, self.script[0].active)
         signer = OwnKeys(self._keys, host.name)
         framing: Framing[Any] = Framing(
@@ -79,7 +79,8 @@ class SeatsSubject(ScriptedSubject, PbftSubject):
             disconnects=self._disconnects,
             keeps_keys=self._equivocators_keep_keys and host in self._equivocators,
         )
-        validator.connect(self.script[self.position].live)
+        # Like `seats.json`, it remembers a removed validator whose vote it may still need.
+        validator.connect({*self.script[self.position].live, *dict(validator.state.members.seats)})
         return cast(Replica, validator)
 
 
