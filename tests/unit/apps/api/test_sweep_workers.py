@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import polars as pl
 import psutil
@@ -88,8 +88,10 @@ def test_finished_runs_outlive_a_killed_process(scenario, expected, tmp_path):
     def kill_a_worker(done: int, total: int) -> None:
         if done == 3:
             for child in psutil.Process().children():
-                if "LokyProcess" in " ".join(child.cmdline()):
-                    child.kill()
+                # The pool ends its other workers as soon as one has died.
+                with suppress(psutil.NoSuchProcess):
+                    if "LokyProcess" in " ".join(child.cmdline()):
+                        child.kill()
 
     with pytest.raises(GridpactError, match="finished runs are kept: continue with fewer --jobs"):
         gridpact.sweep(scenario, GRID, out=tmp_path, jobs=2, progress=kill_a_worker)
