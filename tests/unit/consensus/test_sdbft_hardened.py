@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import pytest
-from tests.unit.consensus.pbft_world import SECOND_US, Answers, propose, world_of
+from tests.unit.consensus.pbft_world import SECOND_US, Answers, framing, propose, world_of
 
+from gridpact.consensus.pbft.messages import Certificate, Prepare, PrePrepare, digest_of
+from gridpact.consensus.sdbft.hardened.messages import Claim, Shown
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.sdbft.hardened.voting import SynchronousVoting
 from gridpact.consensus.state_machine import (
     Effect,
     Event,
+    Judge,
     Late,
     Overdue,
     Propose,
     ReadRequest,
+    Received,
+    Reconfigure,
 )
 from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.world import World
@@ -114,3 +119,42 @@ def test_mutant_that_does_not_echo_forks(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(SynchronousVoting, "echo", lambda _self, _claim: True)
     with pytest.raises(Violation, match="state machine agreement"):
         run_equivocation()
+
+
+def replace_delegates(world: World, names: str) -> None:
+    world.step(world.leader(), Reconfigure(1, tuple((name, 1) for name in names)))
+    world.run(world.now_us + SECOND_US)
+
+
+def deliver(replica, sender: str, message) -> list[Effect]:
+    frame = framing(sender).seal(message, replica.name)
+    return replica.step(Received(sender, frame), replica.state.now_ms)
+
+
+@pytest.mark.parametrize(("signers", "is_current"), [("ab", False), ("de", True)])
+def test_only_a_certificate_of_the_current_delegates_locks_a_block(signers, is_current) -> None:
+    world, _ = world_of("abcde", weights=dict.fromkeys("abc", 1), protocol=HARDENED)
+    replace_delegates(world, "cde")
+    replica = world.hosts[2].replica
+    view, height = replica.state.view, replica.state.height + 1
+    block = (view if is_current else 0, height, digest_of(b"block"), b"subject")
+    signatures = [(name, framing(name).signature(Prepare(*block), "d")) for name in signers]
+    deliver(replica, "d", Shown(view, height, Certificate(*block, "d", signatures)))
+    assert (replica.state.locked is not None) is is_current
+
+
+@pytest.mark.parametrize(("echoed", "is_considered"), [(b"block", True), (b"other", False)])
+def test_a_late_delegate_sees_a_conflict_before_the_proposal(echoed, is_considered) -> None:
+    world, _ = world_of("abcd", weights=dict.fromkeys("abc", 1), protocol=HARDENED)
+    for host in world.hosts:
+        host.links[3].cut += 1
+    replace_delegates(world, "bcd")
+    state, late = world.hosts[1].replica.state, world.hosts[3].replica
+    place, leader = (state.view, state.height + 1), state.leader
+    (other,) = {"b", "c"} - {leader}
+    deliver(late, leader, PrePrepare(*place, b"block"))
+    deliver(late, leader, Prepare(*place, digest_of(b"block"), b"subject"))
+    vote = (*place, digest_of(echoed), b"subject")
+    deliver(late, other, Claim(*vote, other, framing(leader).signature(Prepare(*vote), other)))
+    effects = deliver(late, other, state.period.shown)
+    assert any(isinstance(effect, Judge) for effect in effects) is is_considered
