@@ -267,3 +267,5 @@ class Scenario:
     """Windows in which the import of controllable devices is limited, as in § 14a EnWG."""
     weather: Weather | None = None
     """Outdoor temperature for heat pumps; None uses the default year."""
+    version: int = 1
+    """Version of the scenario. From 2 on, it is settled by the rules of a real community."""

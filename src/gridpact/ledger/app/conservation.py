@@ -13,7 +13,7 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Draft, State, owner_of
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import position_group, slot_key
-from gridpact.ledger.settlement import choose_readings, metered_net_wh
+from gridpact.ledger.settlement import choose_readings
 
 
 def money_residual_nano(state: State) -> int:
@@ -70,8 +70,7 @@ def energy_residual_wh(
         for key in draft.group(position_group("readings", market, start_s)):
             readings = draft.require(key, SlotReadings)
             chosen = readings.settled or choose_readings(readings.readings)
-            net_wh += metered_net_wh(chosen)
-            net_wh += mechanism.unmetered_wh(draft, market, start_s, owner_of(key), chosen)
+            net_wh += rules.compute_injection_wh(draft, market, start_s, owner_of(key), chosen)
         residual += abs(net_wh - (slot.grid_export_wh - slot.grid_import_wh))
     return residual
 

@@ -44,6 +44,7 @@ from gridpact.ledger.rules.voting import (
 
 RULES: dict[str, type[Wire]] = {
     "carbon": CarbonRules,
+    "community-rules": now.CommunityRules,
     "deviations": now.Deviations,
     "scores": now.Scoring,
     **{mechanism.name: mechanism.rules for mechanism in MECHANISMS.values()},
@@ -164,12 +165,18 @@ def read_market(market: Market) -> now.Market:
         carbon if isinstance(carbon, CarbonRules) else None,
         scores if isinstance(scores, now.Scoring) else None,
         deviations if isinstance(deviations, now.Deviations) else None,
+        now.CommunityRules() if "community-rules" in registers else None,
     )
 
 
 def write_market(market: now.Market) -> Market:
     """Convert a market to its file form."""
-    chosen = {"carbon": market.carbon, "deviations": market.deviations, "scores": market.scores}
+    chosen = {
+        "carbon": market.carbon,
+        "community-rules": market.community_rules,
+        "deviations": market.deviations,
+        "scores": market.scores,
+    }
     registers = [
         NamedRules(name, encode(rules)) for name, rules in chosen.items() if rules is not None
     ]

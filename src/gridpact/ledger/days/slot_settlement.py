@@ -1,7 +1,8 @@
 """Settlement of a real market's slots, which is the same for every mechanism.
 
 The mechanism says which part of its trades the meters confirm. The remaining energy is shared, and
-the result is kept by member and day, so that the day can be billed and corrected later.
+the result is kept by member and day, so that the day can be billed and corrected later. A simulated
+market with `CommunityRules` gets the same bill lines, but keeps no such days.
 """
 
 from __future__ import annotations
@@ -49,6 +50,7 @@ from gridpact.ledger.rules.keys import shared_key, slot_key, tariff_key
 from gridpact.ledger.rules.metered_settlement import (
     Divide,
     Division,
+    MeteredMarket,
     MeteredSettlement,
     Readings,
     add_grid_lines,
@@ -59,7 +61,7 @@ from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.preferences import standings
 from gridpact.ledger.rules.slots import archive_slot, readings_of
 from gridpact.ledger.rules.tariffs import leaves_room
-from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.settlement import NO_BILL, add_lines, registers_of
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.ledger.settlement.remainder import match_pro_rata, price_remainder
@@ -79,10 +81,15 @@ class _Settlement(NamedTuple):
     records: dict[str, TradedSlot]
 
 
-def has_terms(draft: Draft, market: str, start_s: int) -> bool:
+def has_terms(draft: StateReader, market: str, start_s: int) -> bool:
     """Return whether a slot belongs to a real market, which it does from the first terms on."""
     history = draft.get(terms_key(market), TermsHistory)
     return history is not None and history.terms[0].start_s <= start_s
+
+
+def settles_as_real(draft: StateReader, market: Market, start_s: int) -> bool:
+    """Return whether a slot belongs to a real market, or to a simulation of one."""
+    return market.community_rules is not None or has_terms(draft, market.market, start_s)
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,14 +110,24 @@ class RealSettlement:
     has_fixed_trades: bool = False
     """Whether `confirm` reads only entries that are fixed at settlement, under all rules alike."""
 
+    def build_simulated(self) -> MeteredMarket:
+        """Return this settlement for a market with `CommunityRules`."""
+        return MeteredMarket(
+            self._divide_simulated,
+            archived=self.positions.archived,
+            held_nano=self.positions.held_nano,
+            on_readings=self.on_readings,
+        )
+
     def extend(self, mechanism: Mechanism) -> Mechanism:
-        """Return the mechanism with this settlement for all slots that have terms."""
+        """Return the mechanism with this settlement for real markets and their simulations."""
+        simulated = self.build_simulated()
 
         def steps(market: Market) -> Steps:
             table = dict(mechanism.steps(market))
             settled, final = (Phase.METERED, Phase.SETTLED), (Phase.SETTLED, Phase.FINAL)
-            table[settled] = _choose(self.settle, table[settled])
-            table[final] = _choose(self.finalize, table[final])
+            table[settled] = _choose(self.settle, simulated.settle, table[settled])
+            table[final] = _choose(self.finalize, simulated.finalize, table[final])
             return table
 
         def unmetered_wh(
@@ -123,8 +140,10 @@ class RealSettlement:
         return dataclasses.replace(
             mechanism,
             steps=steps,
-            purchases_wh=_choose(self.compute_purchases_wh, mechanism.purchases_wh),
-            sales=_choose(self.list_sales, mechanism.sales),
+            purchases_wh=_choose(
+                self.compute_purchases_wh, simulated.purchases_wh, mechanism.purchases_wh
+            ),
+            sales=_choose(self.list_sales, simulated.sales, mechanism.sales),
             unmetered_wh=unmetered_wh,
         )
 
@@ -242,39 +261,69 @@ class RealSettlement:
             for owner, own in energies.items()
         }
         trades = self.confirm(draft, market, start_s, slot, limited)
-        lines = {owner: list(trades.lines.get(owner, ())) for owner in energies}
-        records = {}
-        for owner, energy in energies.items():
-            sums = add_lines(NO_BILL, lines[owner], [])
-            amounts = sums.bought_wh, sums.purchases_nano, sums.sold_wh, sums.sales_nano
-            records[owner] = TradedSlot(start_s, *energy, *amounts)
-        price, tariff = None, slot.tariff
-        if leaves_room(tariff):
-            bought_wh, sold_wh = match_pro_rata(
-                {owner: own.need_wh - own.bought_wh for owner, own in records.items()},
-                {owner: own.surplus_wh - own.sold_wh for owner, own in records.items()},
-            )
-            paid_nano = -sum(record.bought_nano for record in records.values())
-            band, remainder_wh = price_limits(prices.payer, tariff), sum(sold_wh.values())
-            price = price_remainder(band, trades.contracted_wh, paid_nano, remainder_wh)
-            reference = shared_id(market.market, start_s)
-            for side, parts_wh in ((Side.OFFER, sold_wh), (Side.BID, bought_wh)):
-                for owner, energy_wh in parts_wh.items():
-                    lines[owner] += exchange_lines(
-                        start_s, side, reference, energy_wh, 2 * price, tariff, prices.payer
-                    )
-        division = Division(lines, trades.contracted_wh, price)
-        lines, totals = add_grid_lines(division, start_s, tariff, readings)
+        division, records = _share_remainder(
+            market.market, start_s, slot.tariff, prices.payer, trades, energies
+        )
+        lines, totals = add_grid_lines(division, start_s, slot.tariff, readings)
         if prices.own_supplier:
             lines = {owner: list(map(_for_comparison, own)) for owner, own in lines.items()}
         return _Settlement(lines, totals, records)
 
+    def _divide_simulated(
+        self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
+    ) -> Division:
+        """Divide a simulated slot, in which every member takes part with all its energy."""
+        energies = {}
+        for owner, own in readings.items():
+            export_wh, import_wh = registers_of(own)
+            energies[owner] = BillableEnergy(import_wh, export_wh, import_wh, export_wh, 0, 0)
+        trades = self.confirm(draft, market, start_s, slot, readings)
+        payer = self.get_payer(market)
+        return _share_remainder(market.market, start_s, slot.tariff, payer, trades, energies)[0]
 
-def _choose(real: _SlotFunction[_Result], other: _SlotFunction[_Result]) -> _SlotFunction[_Result]:
-    """Return a function that calls `real` for slots with terms and `other` for the rest."""
+
+def _share_remainder(
+    market: str,
+    start_s: int,
+    tariff: SlotTariff,
+    payer: FeePayer,
+    trades: Division,
+    energies: Mapping[str, BillableEnergy],
+) -> tuple[Division, dict[str, TradedSlot]]:
+    """Add the shared remainder to the confirmed trades; also return each member's trade totals."""
+    lines = {owner: list(trades.lines.get(owner, ())) for owner in energies}
+    records = {}
+    for owner, energy in energies.items():
+        sums = add_lines(NO_BILL, lines[owner], []) if lines[owner] else NO_BILL
+        amounts = sums.bought_wh, sums.purchases_nano, sums.sold_wh, sums.sales_nano
+        records[owner] = TradedSlot(start_s, *energy, *amounts)
+    price = None
+    if leaves_room(tariff):
+        bought_wh, sold_wh = match_pro_rata(
+            {owner: own.need_wh - own.bought_wh for owner, own in records.items()},
+            {owner: own.surplus_wh - own.sold_wh for owner, own in records.items()},
+        )
+        paid_nano = -sum(record.bought_nano for record in records.values())
+        band = price_limits(payer, tariff)
+        price = price_remainder(band, trades.contracted_wh, paid_nano, sum(sold_wh.values()))
+        reference = shared_id(market, start_s)
+        for side, parts_wh in ((Side.OFFER, sold_wh), (Side.BID, bought_wh)):
+            for owner, energy_wh in parts_wh.items():
+                lines[owner] += exchange_lines(
+                    start_s, side, reference, energy_wh, 2 * price, tariff, payer
+                )
+    return Division(lines, trades.contracted_wh, price), records
+
+
+def _choose(
+    real: _SlotFunction[_Result], simulated: _SlotFunction[_Result], other: _SlotFunction[_Result]
+) -> _SlotFunction[_Result]:
+    """Return a function that calls `real` under terms, and `simulated` under `CommunityRules`."""
 
     def call(draft: Draft, market: Market, start_s: int, slot: SlotState) -> _Result:
-        chosen = real if has_terms(draft, market.market, start_s) else other
+        if has_terms(draft, market.market, start_s):
+            return real(draft, market, start_s, slot)
+        chosen = other if market.community_rules is None else simulated
         return chosen(draft, market, start_s, slot)
 
     return call

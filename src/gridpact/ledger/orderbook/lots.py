@@ -32,3 +32,20 @@ def ranked_by_lot(orders: Orders) -> Orders:
     rank = np.empty(len(orders), np.int64)
     rank[np.lexsort((orders.rank, lots(orders)))] = np.arange(len(orders))
     return replace(orders, rank=rank)
+
+
+def rank_ties_by_lot(bids: Orders, offers: Orders) -> tuple[Orders, Orders]:
+    """Rank each side by lot if the other side has different prices.
+
+    The first of several equal bids gets the cheapest offer. In the order of their ids, the same
+    member would get it in every slot.
+    """
+    return (
+        ranked_by_lot(bids) if _has_different_prices(offers) else bids,
+        ranked_by_lot(offers) if _has_different_prices(bids) else offers,
+    )
+
+
+def _has_different_prices(orders: Orders) -> bool:
+    columns = orders.price_micro_per_kwh, orders.limit_micro_per_kwh
+    return any((prices != prices[:1]).any() for prices in columns)

@@ -47,7 +47,7 @@ from gridpact.ledger.rules.transactions import (
     AllotSlotCarbon,
     MemberCarbonPayload,
 )
-from gridpact.ledger.settlement import choose_readings, metered_net_wh
+from gridpact.ledger.settlement import choose_readings
 from gridpact.ledger.settlement.carbon import (
     NO_CARBON,
     add_carbon,
@@ -280,8 +280,7 @@ def _net_wh(claimed: DeferredContext, market: Market, start_s: int, owner: str) 
     draft, name = claimed.draft, market.market
     stored = draft.require(position_key("readings", owner, name, start_s), SlotReadings)
     chosen = choose_readings(stored.readings)
-    unmetered_wh = claimed.rules.mechanism(name).unmetered_wh
-    return metered_net_wh(chosen) + unmetered_wh(draft, name, start_s, owner, chosen)
+    return claimed.rules.compute_injection_wh(draft, name, start_s, owner, chosen)
 
 
 def _stored_ug(draft: Draft, market: Market, owner: str) -> int:

@@ -122,6 +122,10 @@ class Deviations(Wire, frozen=True):
     """The choice of a real microgrid market to settle deviations as in [AEPS22]."""
 
 
+class CommunityRules(Wire, frozen=True):
+    """The choice of a simulated market to clear and settle as a real one, without having terms."""
+
+
 class Rehearsal(Wire, frozen=True):
     """The clock of a ledger that rehearses a market at another date or speed."""
 
@@ -159,6 +163,8 @@ class Market(msgspec.Struct, frozen=True):
     """Score parameters, or None if members are not scored."""
     deviations: Deviations | None = None
     """None unless a real microgrid market charges damages for deviations."""
+    community_rules: CommunityRules | None = None
+    """None unless the market is that of a scenario of version 2. A real market has terms."""
 
 
 class Genesis(msgspec.Struct, frozen=True):

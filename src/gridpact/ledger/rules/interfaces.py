@@ -22,6 +22,7 @@ from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.keys import RULES, Leaf, RulesInForce, claim_key
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import CancelOrder, Claim
+from gridpact.ledger.settlement.readings import metered_net_wh
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import Board, Delivery
 
@@ -67,6 +68,15 @@ class Rules:
     def mechanism(self, market: str) -> Mechanism:
         """Return the mechanism of a market."""
         return self.mechanisms[self.markets[market].mechanism]
+
+    def compute_injection_wh(
+        self, draft: Draft, market: str, start_s: int, owner: str, readings: list[Reading]
+    ) -> int:
+        """Return a member's net injection in a slot, including energy that bypasses its meters."""
+        net_wh = metered_net_wh(readings)
+        if self.markets[market].community_rules is not None:
+            return net_wh  # As in a real market, the meter sits at the connection.
+        return net_wh + self.mechanism(market).unmetered_wh(draft, market, start_s, owner, readings)
 
 
 class Call(msgspec.Struct):

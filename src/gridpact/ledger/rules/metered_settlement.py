@@ -64,6 +64,8 @@ class MeteredSettlement(ABC):
     """Namespaces that are archived at `final`."""
     held_nano: Callable[[Draft, str, str, int], int] = lambda *_: 0
     """Returns the escrow that settlement releases, given member, market and slot start."""
+    on_readings: Callable[[Draft, Market, int, SlotState], None] = lambda *_: None
+    """Hook for the mechanism's own records, called when a slot is settled and before `final`."""
 
     @abstractmethod
     def bills(
@@ -97,6 +99,7 @@ class MeteredSettlement(ABC):
         postings.close()
         if shared is not None:
             draft.put(shared_key(market.market, start_s), shared)
+        self.on_readings(draft, market, start_s, slot)
         return msgspec.structs.replace(
             slot,
             phase=Phase.SETTLED,
@@ -106,6 +109,7 @@ class MeteredSettlement(ABC):
 
     def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
         """Finalize the slot and issue credit notes for lines that late readings have changed."""
+        self.on_readings(draft, market, start_s, slot)
         postings = SlotPostings(draft, slot.tariff)
         latest = latest_readings(draft, market, start_s)
         used = {

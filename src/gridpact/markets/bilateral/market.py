@@ -7,7 +7,7 @@ offer. The meter readings determine the settlement.
 from __future__ import annotations
 
 from gridpact.core.model import Phase, Role, SlotState
-from gridpact.ledger.days.slot_settlement import RealSettlement, has_terms
+from gridpact.ledger.days.slot_settlement import RealSettlement, settles_as_real
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules import interfaces
 from gridpact.ledger.rules.fulfilment import list_estimated, records_fulfilment
@@ -63,7 +63,7 @@ def _list_measured_deliveries(draft: Draft, market: Market, start_s: int) -> lis
     """
     readings = latest_readings(draft, market, start_s)
     deliveries = deliveries_of(draft, market, start_s, readings)
-    if not has_terms(draft, market.market, start_s):
+    if not settles_as_real(draft, market, start_s):
         return deliveries
     estimated = list_estimated(readings)
     return [item for item in deliveries if estimated.isdisjoint((item.seller, item.buyer))]
@@ -79,7 +79,7 @@ def _list_scored_deliveries(
         failed = deals_of(draft, metered.seller, market.market, start_s).failed
         contracted_wh = pair_wh(draft, metered.seller, metered.buyer, market.market, day)
         delivery = metered.for_scores(failed=metered.contract.trade in failed)
-        if records_fulfilment(draft, market.market):
+        if market.community_rules is not None or records_fulfilment(draft, market.market):
             # Members contract only a part of their forecast, and the rest is shared. If that
             # counted as a deviation, a defaulter would outscore all who deliver.
             delivery = delivery._replace(seller_excess_wh=0, buyer_excess_wh=0)
@@ -93,28 +93,16 @@ def _end_round(draft: Draft, market: Market, ended: interfaces.EndedRound) -> No
     end_pairs(draft, market.market, ended.tariff.billing_day)
 
 
-class _BilateralSettlement(MeteredMarket):
-    """Metered settlement that also escrows the penalties of defaulting parties."""
-
-    def settle(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """Settle a slot, and escrow the cost of its defaults."""
-        settled = super().settle(draft, market, start_s, slot)
-        _escrow_defaults(draft, market, start_s, slot)
-        return settled
-
-    def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """Update the defaults from corrected readings, then finalize the slot."""
-        _escrow_defaults(draft, market, start_s, slot)
-        return super().finalize(draft, market, start_s, slot)
-
-
 def _escrow_defaults(draft: Draft, market: Market, start_s: int, slot: SlotState) -> None:
     deliveries = _list_measured_deliveries(draft, market, start_s)
     hold_for_defaults(draft, market, start_s, slot, deliveries)
 
 
-_METERED = _BilateralSettlement(
-    divide, archived=("deals", "contracts", "readings", "parts"), held_nano=escrow_nano
+_METERED = MeteredMarket(
+    divide,
+    archived=("deals", "contracts", "readings", "parts"),
+    held_nano=escrow_nano,
+    on_readings=_escrow_defaults,
 )
 _STEPS = _METERED.steps(
     (Phase.CLOSED, close_gate),

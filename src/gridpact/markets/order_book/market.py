@@ -101,6 +101,13 @@ _REAL = RealSettlement(
 """Settlement outside simulations: always by meter, as members pay their suppliers themselves."""
 
 
+def choose_simulated_settlement(market: Market) -> FirmMarket | MeteredMarket:
+    """Return the settlement of an order book that has no terms."""
+    if market.community_rules is not None:
+        return _REAL.build_simulated()
+    return SETTLING[book_rules(market).settlement]
+
+
 def order_book(name: str, *, since: int) -> Mechanism:
     """Return a market that collects orders and turns the matched trades into contracts.
 

@@ -92,7 +92,7 @@ def _match_gate(
         return nothing
     name = book_name(market.market, start_s)
     demand, supply = (_book(side, name, members) for side in (requests, offers))
-    matching = accept_offers(*break_ties(draft, market.market, demand, supply), rules.tie)
+    matching = accept_offers(*break_ties(draft, market, demand, supply), rules.tie)
     batch.add(matching.trades, requests, offers)
     return batch if fits_int64(batch.turnover_nano) else nothing
 

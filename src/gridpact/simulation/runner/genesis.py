@@ -19,6 +19,7 @@ from gridpact.core.model import (
     FeePayer,
     Role,
     Scenario,
+    Settlement,
     SlotPrices,
     SlotTariff,
 )
@@ -28,6 +29,7 @@ from gridpact.ledger.app.genesis_files import GENESIS_VERSION
 from gridpact.ledger.rules.genesis import (
     DEFAULT_LIMITS,
     PAPER_SCORING,
+    CommunityRules,
     FallbackRule,
     Genesis,
     GenesisParty,
@@ -115,13 +117,23 @@ def choose_rules(scenario: Scenario) -> int:
         scenario.voting == DELEGATED,
         # Such a member can have two equal fee lines, which earlier rules correct wrongly.
         scenario.fee_payer is FeePayer.SHARED and any(m.registers for m in scenario.members),
+        # So can a member whose trades equal its part of the remainder; they share a reference.
+        scenario.mechanism == "blocks" and has_community_rules(scenario),
     ]
     return SIMULATION_RULES_MAX if any(needs_latest) else SIMULATION_RULES
+
+
+def has_community_rules(scenario: Scenario) -> bool:
+    """Return whether a scenario settles as a real community, which has no firm contracts."""
+    is_firm = MARKETS[scenario.mechanism].match and scenario.settlement is Settlement.FIRM
+    return scenario.version > 1 and not is_firm
 
 
 def market_of(scenario: Scenario) -> Market:
     """Return the scenario's market definition for the genesis file."""
     market: Market = load(MARKETS[scenario.mechanism].playing).market(scenario)
+    if has_community_rules(scenario):
+        market = msgspec.structs.replace(market, community_rules=CommunityRules())
     if scenario.carbon is not None:
         market = msgspec.structs.replace(market, carbon=scenario.carbon.rules)
     gamma_permille = scenario.participation_permille

@@ -56,8 +56,8 @@ from gridpact.simulation.scenario.tariffs import read_tariff
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-VERSION = 1
-"""Version of the file format."""
+VERSION = 2
+"""Latest version of a scenario. All versions have the same keys, but other rules and defaults."""
 DAYS_MAX = 366
 SLOT_LENGTH_MIN_S = 60
 ORDERS_PER_SLOT_MAX = 100
@@ -171,12 +171,15 @@ def _check_elections(scenario: Scenario, engine: str | None) -> list[Problem]:
     return [Problem("market.voting", text)]
 
 
-def _check_version(top: TableReader, name: str) -> None:
-    """Reject a file of another format version, whose keys may have other meanings."""
+def _read_version(top: TableReader, name: str) -> int:
+    """Read the version, and reject an unknown one, whose keys may have other meanings."""
     version = top.integer("version", 0, INT64_MAX, remedy=f"write version = {VERSION}")
-    if version != VERSION and not top.faulty("version"):
-        message = f"{version} is not a version that this release reads; allowed: {VERSION}"
+    if top.faulty("version"):
+        return VERSION
+    if not 1 <= version <= VERSION:
+        message = f"{version} is not a version that this release reads; allowed: 1 to {VERSION}"
         raise InputError([Problem(f"{name}: version", message)])
+    return version
 
 
 def _read(
@@ -185,7 +188,7 @@ def _read(
     """Read a scenario and its problems; with problems, it contains placeholder values."""
     findings = Findings(path.name)
     top = TableReader(read_toml(path) if content is None else content, findings)
-    _check_version(top, path.name)
+    version = _read_version(top, path.name)
     time_zone, slot_length_s = read_zone(top, default=None), _read_slot_length(top)
     source = top.table("profiles")
     profiles, tables = read_profile_source(source, path.parent, time_zone)
@@ -213,6 +216,7 @@ def _read(
         top, offered, run, lambda row: settings.member(row, slot_length_s), seed
     )
     scenario = Scenario(
+        version=version,
         name=top.name("name"),
         seed=seed,
         currency=_read_currency(top),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -12,19 +13,22 @@ from gridpact.core.model.preferences import SellerChoice
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.kernel import Account
-from gridpact.ledger.orderbook.lots import ranked_by_lot
+from gridpact.ledger.orderbook.lots import rank_ties_by_lot, ranked_by_lot
 from gridpact.ledger.orderbook.matching import Trades
 from gridpact.ledger.orderbook.orders import BookTerms, Orders, Senders, ValidOrders
 from gridpact.ledger.orderbook.rules import book_name
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
 from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
+from gridpact.simulation.runner.genesis import has_community_rules
 from gridpact.simulation.study.coverage import MONEY_MAX_NANO, NotCoveredError
 from gridpact.simulation.study.loop import SlotClearing
 from gridpact.simulation.study.settlement import (
     Bills,
     Contracts,
     add_up,
+    price_as_community,
+    price_by_trades,
     settle_firm,
     settle_metered,
     sum_by_member,
@@ -58,6 +62,9 @@ class ArrayMarket:
         listing = MARKETS[scenario.mechanism]
         self._match, self._is_timed = load(listing.match), listing.timed
         self._is_firm = scenario.settlement is Settlement.FIRM
+        self._has_community_rules = has_community_rules(scenario)
+        pricing = price_as_community if self._has_community_rules else price_by_trades
+        self._settle = settle_firm if self._is_firm else partial(settle_metered, pricing=pricing)
         self._names = np.array([member.participant_id for member in members], object)
         self._id_rank = self._names.argsort().argsort()
         self._choices: dict[str, SellerChoice] = {}
@@ -92,8 +99,12 @@ class ArrayMarket:
         traded_wh = np.zeros(members, np.int64)
         if len(bids) and len(offers):
             terms = BookTerms(replace(slot, length_s=self._scenario.slot_length_s), tariff, payer)
-            sides = (self._build_side(quotes, rows, terms) for rows in (bids, offers))
-            matching = self._match(*sides, self._scenario.tie)
+            demand, supply = (self._build_side(quotes, rows, terms) for rows in (bids, offers))
+            if self._is_timed:
+                demand, supply = ranked_by_lot(demand), ranked_by_lot(supply)
+            elif self._has_community_rules:
+                demand, supply = rank_ties_by_lot(demand, supply)
+            matching = self._match(demand, supply, self._scenario.tie)
             trades, reference = matching.trades, matching.reference_price_micro_per_kwh
             sellers, buyers = quotes.row[offers[trades.offer]], quotes.row[bids[trades.bid]]
             trades = replace(trades, offer=sellers, bid=buyers)
@@ -125,8 +136,7 @@ class ArrayMarket:
 
     def _bill(self, contracts: Contracts, readings: ReadingColumns) -> IntArray:
         self._check_range(readings.import_wh + readings.export_wh, contracts.tariff)
-        settle = settle_firm if self._is_firm else settle_metered
-        self.bills, self.shared = settle(contracts, readings.import_wh, readings.export_wh)
+        self.bills, self.shared = self._settle(contracts, readings.import_wh, readings.export_wh)
         return self.bills.total_nano
 
     def _compute_exposure(
@@ -144,7 +154,7 @@ class ArrayMarket:
     def _build_side(self, quotes: QuoteColumns, rows: IntArray, terms: BookTerms) -> Orders:
         """Return the quotes at `rows` as the bids or offers of the book, as `clear_slot` does."""
         name = book_name(self._scenario.market_id, terms.slot.start_s)
-        orders = ValidOrders(  # Prices are in the band, and `_check_range` has bounded the energy.
+        return ValidOrders(  # Prices are in the band, and `_check_range` has bounded the energy.
             quotes.price_micro_per_kwh[rows],
             np.abs(quotes.energy_wh[rows]),
             quotes.limit_micro_per_kwh[rows],
@@ -152,7 +162,6 @@ class ArrayMarket:
             np.arange(len(rows)),
             Senders(name, self._names[quotes.row[rows]].tolist(), self._choices, terms),
         )
-        return ranked_by_lot(orders) if self._is_timed else orders
 
     def _check_range(self, energy_wh: IntArray, tariff: SlotTariff) -> None:
         # Below this bound, the product of two energies or of a price sum and an energy fits int64.

@@ -15,8 +15,11 @@ import numpy as np
 from gridpact.core.model import SharedEnergy, Side
 from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh, price_limits
+from gridpact.ledger.settlement.remainder import price_remainder
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from gridpact.core.model import FeePayer, SlotTariff
     from gridpact.core.quantize import IntArray
     from gridpact.ledger.orderbook.matching import Trades
@@ -69,10 +72,26 @@ def settle_firm(
     return _build_bills(contracts, exchange, shortage_wh, surplus_wh), None
 
 
+def price_by_trades(band: tuple[int, int], trades: Trades, traded_wh: int, _: int) -> int:
+    """Return the remainder's price in version 1: the mean of the trades, or the band's middle."""
+    if not traded_wh:
+        return sum(band) // 2
+    return int(trades.price_sum_micro_per_kwh @ trades.energy_wh) // (2 * traded_wh)
+
+
+def price_as_community(band: tuple[int, int], trades: Trades, traded_wh: int, rest_wh: int) -> int:
+    """Return the price at which a real market shares the remainder of confirmed trades."""
+    paid_nano = add_up(trades.payment_nano) if traded_wh else 0
+    return price_remainder(band, traded_wh, paid_nano, rest_wh)
+
+
 def settle_metered(
-    contracts: Contracts, import_wh: IntArray, export_wh: IntArray
+    contracts: Contracts,
+    import_wh: IntArray,
+    export_wh: IntArray,
+    pricing: Callable[[tuple[int, int], Trades, int, int], int],
 ) -> tuple[Bills, SharedEnergy | None]:
-    """Settle contracts as far as both meters confirm them and share the rest, as `divide` does."""
+    """Settle contracts as far as both meters confirm them, and share the rest at one price."""
     trades = contracts.trades
 
     def confirm(rows: IntArray, metered_wh: IntArray) -> IntArray:
@@ -86,10 +105,8 @@ def settle_metered(
     shared_wh, price = 0, None
     if leaves_room(contracts.tariff):
         shared_wh = min(need_wh, surplus_wh)
-        if contracted_wh:
-            price = int(trades.price_sum_micro_per_kwh @ trades.energy_wh) // (2 * contracted_wh)
-        else:
-            price = sum(price_limits(contracts.payer, contracts.tariff)) // 2
+        band = price_limits(contracts.payer, contracts.tariff)
+        price = pricing(band, trades, contracted_wh, shared_wh - contracted_wh)
     if shared_wh or contracted_wh:
         exchange = _sum_trades(trades, len(import_wh))
         if price is not None and (rest_wh := shared_wh - contracted_wh):

@@ -32,7 +32,7 @@ from gridpact.markets.order_book.ledger.curtailment import copies_of, record_cur
 from gridpact.markets.order_book.ledger.metered_volume import contracts_of
 from gridpact.markets.order_book.ledger.orders import exposure_nano, open_order
 from gridpact.markets.order_book.ledger.terms import terms_of
-from gridpact.markets.order_book.market import SETTLING
+from gridpact.markets.order_book.market import choose_simulated_settlement
 from gridpact.simulation.runner.genesis import market_of
 from gridpact.simulation.study.loop import SlotClearing
 
@@ -53,7 +53,8 @@ class LedgerMarket:
         self._rows = {member.participant_id: row for row, member in enumerate(scenario.members)}
         steps = load(MARKETS[scenario.mechanism].ledger).steps(self._market)
         self._clear = steps[Phase.CLOSED, Phase.CLEARED]
-        self._settling, self._terms = SETTLING[scenario.settlement], terms_of(self._market)
+        self._settling = choose_simulated_settlement(self._market)
+        self._terms = terms_of(self._market)
         self._state = PlainState(LEAVES.values())
         self._draft = self._state.draft(0)
         for member in scenario.members:

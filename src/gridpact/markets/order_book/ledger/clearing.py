@@ -101,7 +101,7 @@ def clear_slot(
     if MARKETS[market.mechanism].timed:
         demand, supply = ranked_by_lot(demand), ranked_by_lot(supply)
     else:
-        demand, supply = break_ties(draft, market.market, demand, supply)
+        demand, supply = break_ties(draft, market, demand, supply)
     result = match(demand, supply, book_rules(market).tie)
     batch = ContractBatch(slot, terms.payer)
     batch.add(result.trades, bids, offers)
