@@ -272,14 +272,28 @@ class RealSettlement:
     def _divide_simulated(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
     ) -> Division:
-        """Divide a simulated slot, in which every member takes part with all its energy."""
-        energies = {}
-        for owner, own in readings.items():
-            export_wh, import_wh = registers_of(own)
-            energies[owner] = BillableEnergy(import_wh, export_wh, import_wh, export_wh, 0, 0)
         trades = self.confirm(draft, market, start_s, slot, readings)
         payer = self.get_payer(market)
-        return _share_remainder(market.market, start_s, slot.tariff, payer, trades, energies)[0]
+        return share_simulated_remainder(
+            market.market, start_s, slot.tariff, payer, trades, readings
+        )
+
+
+def share_simulated_remainder(
+    market: str,
+    start_s: int,
+    tariff: SlotTariff,
+    payer: FeePayer,
+    trades: Division,
+    readings: Readings,
+) -> Division:
+    """Add the shared remainder to a simulated slot's trades; all metered energy takes part."""
+    energies = {}
+    for owner, own in readings.items():
+        export_wh, import_wh = registers_of(own)
+        energies[owner] = BillableEnergy(import_wh, export_wh, import_wh, export_wh, 0, 0)
+    division, _ = _share_remainder(market, start_s, tariff, payer, trades, energies)
+    return division
 
 
 def _share_remainder(
