@@ -73,19 +73,23 @@ def _predict_from_previous_day(days: Mapping[int, Profile]) -> Profile:
     return _overlay(days.values())
 
 
+def weigh_recent_days(days: Iterable[int]) -> dict[int, float]:
+    """Return the weights of the latest two weeks of days, which are given by ascending age."""
+    ages = list(days)[:_RECENT_DAYS]
+    return {
+        age: _DAILY_DECAY ** (age - ages[0]) * (_SAME_WEEKDAY_WEIGHT if age % 7 == 0 else 1)
+        for age in ages
+    }
+
+
 def predict_from_recent_days(days: Mapping[int, Profile]) -> Profile:
     """Predict a two-week weighted mean that favours recent days and the same weekday."""
-    ages = list(days)[:_RECENT_DAYS]
-    weights = [
-        _DAILY_DECAY ** (age - ages[0]) * (_SAME_WEEKDAY_WEIGHT if age % 7 == 0 else 1)
-        for age in ages
-    ]
-    slots = len(days[ages[0]]) if ages else 0
+    slots = len(next(iter(days.values()), ()))
     totals = [0.0] * slots
     complete = 0.0
     known: list[float] = []
     # Until a day has a gap, all slots have the same sum of weights, `complete`.
-    for weight, age in zip(weights, ages, strict=True):
+    for age, weight in weigh_recent_days(days).items():
         profile = days[age]
         if any(profile):
             pairs = zip(totals, profile, strict=True)

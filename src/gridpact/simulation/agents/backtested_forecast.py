@@ -1,45 +1,139 @@
-"""The forecast of real members' agents, applied to the profiles of a scenario."""
+"""The forecast of real members' agents, applied to the profiles of a scenario.
+
+`operations/agents/forecast.py` defines the rules for one member. Here they run for all members at
+once, with the same results. A day is an array of shape (times of day, series), where NaN marks a
+gap. The series are all members' imports and then their exports, and all have the same gaps.
+"""
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Quality
+from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.operations.agents.forecast import HISTORY_DAYS, forecast_slots
-from gridpact.operations.agents.history import History, SlotEnergy
+from gridpact.operations.agents.forecast import (
+    BACKTEST_DAYS,
+    HISTORY_DAYS,
+    RULES,
+    weigh_recent_days,
+)
+from gridpact.operations.agents.history import History
 from gridpact.operations.agents.standard_profile import StandardProfile
 
 if TYPE_CHECKING:
-    from datetime import tzinfo
+    from datetime import date, tzinfo
 
     from gridpact.core.model import Profiles
-    from gridpact.core.quantize import IntArray
+    from gridpact.core.quantize import FloatArray, IntArray
+
+_PREVIOUS_DAY = 1
+"""Index of the rule that applies if none can be tested."""
+_MEAN = 2
+"""Index of the only rule that predicts fractions of a Wh."""
 
 
-def backtested_path(profiles: Profiles, zone: tzinfo, first: int, slots: int) -> IntArray:
-    """Forecast net energy as `seasonal_path` does, but by each member's most accurate rule.
+class BacktestedForecast:
+    """Forecasts by each member's most accurate rule, which test each past day only once.
 
     Raises:
         InputError: the slot length does not divide an hour, which this forecast requires.
     """
-    length_s = profiles.slots[0].length_s
-    if SECONDS_PER_HOUR % length_s:
-        text = f'"backtested" needs slots that divide an hour, not slots of {length_s} s'
-        raise InputError([Problem("agents.forecast", text)])
-    first_s, end = profiles.slots[first].start_s, profiles.history + first
-    begin = max(0, end - HISTORY_DAYS * 24 * SECONDS_PER_HOUR // length_s)
-    past = range(first_s - (end - begin) * length_s, first_s, length_s)
-    future = range(first_s, first_s + slots * length_s, length_s)
-    path_wh = []
-    for net_wh in (profiles.pv_wh[:, begin:end] - profiles.load_wh[:, begin:end]).tolist():
-        readings = (
-            SlotEnergy(start_s, max(0, -wh), max(0, wh), Quality.MEASURED)
-            for start_s, wh in zip(past, net_wh, strict=True)
-        )
-        expected = forecast_slots(History(readings, zone, length_s), StandardProfile(zone), future)
-        path_wh.append([slot.export_wh - slot.import_wh for slot in expected])
-    return np.array(path_wh, dtype=np.int64)
+
+    def __init__(self, profiles: Profiles, zone: tzinfo) -> None:
+        length_s = profiles.slots[0].length_s
+        if SECONDS_PER_HOUR % length_s:
+            text = f'"backtested" needs slots that divide an hour, not slots of {length_s} s'
+            raise InputError([Problem("agents.forecast", text)])
+        self._profiles = profiles
+        self._clock = History((), zone, length_s)
+        self._unknown = np.full((self._clock.slots_per_day, 2 * len(profiles.load_wh)), np.nan)
+        self._columns_read = 0
+        self._days: dict[date, FloatArray] = {}
+        """The readings, latest day first."""
+        self._errors_wh: dict[date, list[FloatArray]] = {}
+        """Each rule's absolute errors on the latest days, without the rows of gaps."""
+
+    def path(self, first: int, slots: int) -> IntArray:
+        """Forecast net energy as `seasonal_path` does; `first` must not decrease between calls."""
+        self._read_until(first)
+        rules = self._choose_rules()
+
+        @cache
+        def predict_wh(day: date) -> FloatArray:
+            by_rule = self._apply_rules(day)
+            return _overlay(np.choose(rules, by_rule), by_rule[_PREVIOUS_DAY])
+
+        clock = self._clock
+        starts = [self._profiles.slots[first].start_s + n * clock.length_s for n in range(slots)]
+        path_wh = np.array([predict_wh(day)[time] for day, time in map(clock.localize, starts)])
+        members = len(self._profiles.load_wh)
+        for number in np.flatnonzero(np.isnan(path_wh[:, 0])).tolist():
+            standard_wh = StandardProfile(clock.zone).estimate_wh(starts[number], clock.length_s)
+            path_wh[number] = np.repeat(standard_wh, members)
+        rounded_wh: IntArray = np.rint(path_wh.T).astype(np.int64, order="C")
+        return rounded_wh[members:] - rounded_wh[:members]
+
+    def _read_until(self, first: int) -> None:
+        """Add the readings before a slot, and test the rules on the days that they change."""
+        profiles = self._profiles
+        new = slice(self._columns_read, profiles.history + first)
+        invariant(new.start <= new.stop, "a forecast would use readings from its future")
+        self._columns_read = new.stop
+        net_wh = (profiles.pv_wh[:, new] - profiles.load_wh[:, new]).T
+        for offset, row_wh in enumerate(np.hstack([-net_wh, net_wh]).clip(0), -len(net_wh)):
+            start_s = profiles.slots[first].start_s + offset * self._clock.length_s
+            day, time = self._clock.localize(start_s)
+            if day not in self._days:
+                self._days[day] = self._unknown.copy()
+            self._days[day][time] = row_wh
+            self._errors_wh.pop(day, None)
+        latest = sorted(self._days, reverse=True)
+        self._days = {day: self._days[day] for day in latest[:HISTORY_DAYS]}
+        self._errors_wh = {
+            day: self._errors_wh.get(day) or self._test_rules(day) for day in latest[:BACKTEST_DAYS]
+        }
+
+    def _test_rules(self, day: date) -> list[FloatArray]:
+        errors_wh = (abs(self._days[day] - wh) for wh in self._apply_rules(day))
+        return [wh[~np.isnan(wh[:, 0])] for wh in errors_wh]
+
+    def _choose_rules(self) -> IntArray:
+        """Return the index of the rule with the lowest mean absolute error, for each series."""
+        means_wh = np.full((len(RULES), self._unknown.shape[1]), np.inf)
+        for rule, by_day in enumerate(zip(*self._errors_wh.values(), strict=True)):
+            if (count := sum(map(len, by_day))) < len(self._unknown):
+                continue
+            means_wh[rule] = sum(wh.sum(axis=0) for wh in by_day) / count
+            if rule == _MEAN:
+                # Rounding decides a near tie, so its errors are added as a real agent adds them.
+                is_close = np.isclose(means_wh[rule], means_wh[:rule]).any(axis=0)
+                is_close &= means_wh[rule] > 0
+                close_wh = np.vstack([wh[:, is_close] for wh in by_day]).T.tolist()
+                means_wh[rule, is_close] = [sum(wh) / count for wh in close_wh]
+        return np.where(np.isinf(means_wh).all(axis=0), _PREVIOUS_DAY, means_wh.argmin(axis=0))
+
+    def _apply_rules(self, day: date) -> list[FloatArray]:
+        """Predict a day from last week, from the previous day, and from the mean of recent days."""
+        earlier = {(day - other).days: wh for other, wh in self._days.items() if other < day}
+        totals_wh = np.zeros_like(self._unknown)
+        weights = np.zeros((len(totals_wh), 1))
+        for age, weight in weigh_recent_days(earlier).items():
+            totals_wh += weight * np.fmax(earlier[age], 0)
+            weights += weight * ~np.isnan(earlier[age][:, :1])
+        return [
+            _overlay(*(wh for age, wh in earlier.items() if age % 7 == 0), self._unknown),
+            _overlay(*earlier.values(), self._unknown),
+            totals_wh / np.where(weights, weights, np.nan),
+        ]
+
+
+def _overlay(merged: FloatArray, *others: FloatArray) -> FloatArray:
+    """Fill the gaps of a day from the first of the other days that has a value."""
+    for other in others:
+        if not (gaps := np.isnan(merged)).any():
+            break
+        merged = np.where(gaps, other, merged)
+    return merged

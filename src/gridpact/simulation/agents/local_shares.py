@@ -52,9 +52,9 @@ class LocalShares:
     ) -> None:
         self._profiles, self._prices, self._payer = profiles, prices, scenario.fee_payer
         self._clock, self._slot_length_s = profiles.clock, scenario.slot_length_s
-        self._has_market = (
-            has_market and Feature.LOCAL_PRICES not in MARKETS[scenario.mechanism].lacks
-        )
+        has_prices = Feature.LOCAL_PRICES not in MARKETS[scenario.mechanism].lacks
+        # From version 2 on, every market shares the energy that it has not traded.
+        self._has_market = has_market and (has_prices or scenario.version > 1)
         planning = {r: h for r, h in homes.items() if h.planning is Planning.LOCAL_MARKET}
         self._battery_rows = {row for row, home in planning.items() if home.battery is not None}
         self._offsets = {r: _draw_offsets(scenario, h.participant_id) for r, h in planning.items()}

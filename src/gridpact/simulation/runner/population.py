@@ -22,7 +22,7 @@ from gridpact.simulation.agents import (
     forecast_errors,
     seasonal_path,
 )
-from gridpact.simulation.agents.backtested_forecast import backtested_path
+from gridpact.simulation.agents.backtested_forecast import BacktestedForecast
 from gridpact.simulation.agents.fleet import Fleet
 from gridpact.simulation.agents.forecast_risk import estimate_errors_wh
 from gridpact.simulation.agents.local_shares import LocalShares
@@ -110,6 +110,9 @@ class Population:
         if scenario.forecasting is Forecasting.LEARNED:
             zone = parse_zone(scenario.time_zone)
             self._learned = LearnedForecast(profiles, zone, scenario.seed)
+        self._backtested: BacktestedForecast | None = None
+        if scenario.forecasting is Forecasting.BACKTESTED:
+            self._backtested = BacktestedForecast(profiles, parse_zone(scenario.time_zone))
         shape = (len(scenario.members), len(profiles.slots))
         self.expected_wh: IntArray = np.zeros(shape, dtype=np.int64)
         """Forecast net energy of the profiles, before batteries and load shifting."""
@@ -143,9 +146,8 @@ class Population:
             for share, quantile_wh in band.quantiles().items():
                 band_wh = self._bands.setdefault(share, np.zeros_like(self.expected_wh))
                 band_wh[:, today] = quantile_wh[:, : end - first]
-        elif self._scenario.forecasting is Forecasting.BACKTESTED:
-            zone = parse_zone(self._scenario.time_zone)
-            path_wh = backtested_path(self._profiles, zone, first, slots)
+        elif self._backtested is not None:
+            path_wh = self._backtested.path(first, slots)
         # Forecasts come from past days, so a former member would go on ordering.
         absent = [row for row, own in self._memberships.items() if first not in own]
         path_wh[absent] = self.naive_wh[absent, today] = 0

@@ -16,7 +16,7 @@ from gridpact.core.errors import InputError, InvariantError
 from gridpact.core.model import Profiles, Slot
 from gridpact.energy.tables.calendar import slots_of_days, wall_clock
 from gridpact.simulation.agents import forecast_errors, seasonal_path
-from gridpact.simulation.agents.backtested_forecast import backtested_path
+from gridpact.simulation.agents.backtested_forecast import BacktestedForecast
 
 BERLIN = ZoneInfo("Europe/Berlin")
 
@@ -147,7 +147,7 @@ def test_simulations_can_use_the_forecast_of_real_members():
     load_wh, pv_wh = rng.integers(0, 900, (2, 3, 48))
     profiles = Profiles(slots, ((0, 24),), 24, load_wh, pv_wh, ())
     expected_wh = seasonal_path(profiles, 24, [1] * 3, 0, 36)
-    assert (backtested_path(profiles, BERLIN, 0, 36) == expected_wh).all()
+    assert (BacktestedForecast(profiles, BERLIN).path(0, 36) == expected_wh).all()
     long_slots = replace(profiles, slots=(Slot(start_s, 7200),))
     with pytest.raises(InputError, match="divide an hour"):
-        backtested_path(long_slots, BERLIN, 0, 1)
+        BacktestedForecast(long_slots, BERLIN)
