@@ -141,15 +141,20 @@ CASES |= {
 }
 
 
+@pytest.mark.parametrize("version", [1, 2])
 @searches.cases(
     ("seeds", "slot_lengths_s"),
     [(range(12), (3 * 3600, 4 * 3600))],
     [(range(12, 36), (3600, 7200, 86_400))],
 )
-def test_every_bill_and_figure_equals_that_of_the_engine_memory(seeds, slot_lengths_s, tmp_path):
+def test_every_bill_and_figure_equals_that_of_the_engine_memory(
+    seeds, slot_lengths_s, version, tmp_path
+):
     cases = Counter()
     for seed in seeds:
-        cases += compare_paths(draw_scenario(seed, slot_lengths_s), tmp_path)
+        cases += compare_paths(
+            replace(draw_scenario(seed, slot_lengths_s), version=version), tmp_path
+        )
     assert set(cases) == CASES
 
 

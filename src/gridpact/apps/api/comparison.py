@@ -27,7 +27,7 @@ from gridpact.simulation.comparison.metrics import (
 )
 from gridpact.simulation.comparison.rows import SHADING_PERCENT
 from gridpact.simulation.scenario import load_profiles
-from gridpact.simulation.scenario.market_settings import OWN_RULE, settings_reader
+from gridpact.simulation.scenario.market_settings import OWN_RULE, in_market, settings_reader
 from gridpact.simulation.scenario.tariffs import prices_of
 
 Progress = Callable[[int, int], None]
@@ -120,7 +120,7 @@ def _in_markets(
     fitting, refused = {}, {}
     for name in filter(names.__contains__, MARKETS):
         try:
-            fitting[name] = choose_scenario(base, days=None, seed=None, market=name)
+            fitting[name] = in_market(base, name)
         except InputError as error:
             refused[name] = tuple(map(str, error.problems))
     return fitting, refused

@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 from gridpact.apps.api.functions import Function, Strategies, add_functions, hide_frames
 from gridpact.apps.api.results import Result
 from gridpact.apps.api.run_folder import LEDGER, run_into_folder
+from gridpact.apps.api.version_notice import note_old_version
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, SettingWarning
@@ -193,6 +194,8 @@ def choose_scenario(
         raise InputError([*all_problems, *error.problems]) from error
     if all_problems:
         raise InputError(all_problems)
+    if not _is_market_input(scenario, market):  # Such an input has no version to raise.
+        note_old_version(chosen.version)
     policy = chosen.certificates
     if certificates is not None:
         scheme = SCHEMES[certificates]
@@ -213,15 +216,21 @@ def _check_engine(engine: str, validators: int | None) -> list[Problem]:
     return []
 
 
+def _is_market_input(scenario: str | Path | Scenario | None, market: str | None) -> bool:
+    """Return whether a market builds the scenario from an input of its own, or its own example."""
+    if market is None or not MARKETS[market].scenarios or isinstance(scenario, Scenario):
+        return False
+    return scenario is None or scenario_file(scenario).suffix != ".toml"
+
+
 def _read(
     scenario: str | Path | Scenario | None, market: str | None, days: int, seed: int | None
 ) -> Scenario:
     if isinstance(scenario, Scenario):
         return scenario if market is None else in_market(scenario, market)
     source = None if scenario is None else scenario_file(scenario)
-    own = "" if market is None else MARKETS[market].scenarios
-    if own and (source is None or source.suffix != ".toml"):
-        made: Scenario = load(own)(source, days)
+    if market is not None and _is_market_input(source, market):
+        made: Scenario = load(MARKETS[market].scenarios)(source, days)
         return made
     base = builtin_scenario() if source is None else load_scenario(source, seed=seed)
     return base if market is None else in_market(base, market)

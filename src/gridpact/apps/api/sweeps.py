@@ -24,6 +24,7 @@ from gridpact.apps.api.sweep_results import (
 )
 from gridpact.apps.api.sweep_table import FILE, FinishedRun, SweepTable, lock_folder, tabulate_run
 from gridpact.apps.api.sweep_warnings import list_setting_warnings
+from gridpact.apps.api.version_notice import note_old_version
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import (
     GridpactError,
@@ -135,6 +136,8 @@ def _run_sweep(
     file = scenario_file(scenario).resolve()  # cluster workers have other working directories
     content = read_toml(file)
     variants = read_variants(file, content, grid)
+    if "version" not in grid:
+        note_old_version(content["version"])
     folder = None if out is None else Path(out)
     with nullcontext() if folder is None else lock_folder(folder):
         table = SweepTable(None if folder is None else folder / FILE, list(grid))

@@ -200,12 +200,15 @@ def _serve_scenario(file: Path, speed: int, begin: int, place: Place) -> None:
     """Serve a live market for a scenario file."""
     from functools import partial
 
+    from gridpact.apps.api.version_notice import note_old_version
     from gridpact.apps.sites.scenario import live_site
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.simulation.live import RunningClock
     from gridpact.simulation.scenario import load_scenario
 
     clock_at = partial(RunningClock, speed=speed)
-    site = live_site(file.with_suffix(".live"), load_scenario(file), clock_at, begin)
+    scenario = load_scenario(file)
+    note_old_version(scenario.version)
+    site = live_site(file.with_suffix(".live"), scenario, clock_at, begin)
     typer.echo(f"{site.name} trades: {place.address}")
     serve_site(site, place)

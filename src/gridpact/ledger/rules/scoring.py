@@ -67,7 +67,8 @@ def note_deliveries(draft: Draft, rules: Rules, market: Market, starts: range) -
     for start_s in starts:
         slot = draft.require(slot_key(market.market, start_s), SlotState)
         slot_deliveries = rules.mechanism(market.market).deliveries(draft, market, start_s, slot)
-        if slot_deliveries and records_fulfilment(draft, market.market):
+        is_as_real = market.community_rules is not None or records_fulfilment(draft, market.market)
+        if slot_deliveries and is_as_real:
             estimated = list_estimated(latest_readings(draft, market, start_s))
             slot_deliveries = [
                 item for item in slot_deliveries if estimated.isdisjoint((item.seller, item.buyer))

@@ -187,6 +187,8 @@ def hold_for_defaults(
         shortfalls = _list_shortfalls(rules, start_s, deliveries, by_owner)
         day = slot.tariff.billing_day
         replace_shortfalls(draft, market.market, day, start_s, obligations, shortfalls)
+    elif market.community_rules is not None:
+        owners = set(contracts_of(draft, market, start_s))  # for the same reason
     for owner in sorted(owners):
         key = defaults_key(owner, market.market, slot.tariff.billing_day, start_s)
         before = draft.get(key, SlotDefaults)

@@ -1,7 +1,7 @@
 """Allocation of metered energy to a slot's contracts, and the resulting bill lines.
 
 A contract's delivered energy is the minimum of the contracted energy, its share of the seller's
-export and its share of the buyer's import. The rest of both registers is settled with the grid.
+export and its share of the buyer's import.
 """
 
 from __future__ import annotations

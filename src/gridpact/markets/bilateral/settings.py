@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from gridpact.markets.bilateral.rules import DEFAULT_RULES, BilateralRules
+from msgspec import structs
+
+from gridpact.markets.bilateral.rules import DEFAULT_RULES, BilateralRules, JointDefault
 
 if TYPE_CHECKING:
     from gridpact.core.model import Scenario
@@ -20,10 +22,16 @@ class BilateralConfig:
     rules: BilateralRules = DEFAULT_RULES
     contract_percent: int = CONTRACT_PERCENT
     """Share of its forecast that a simulated member is willing to contract."""
+    omits_joint_default: bool = field(default=False, compare=False)
+    """Whether the scenario leaves `joint_default` to its version."""
 
 
 def get_bilateral_config(scenario: Scenario) -> BilateralConfig:
     """Return a scenario's bilateral settings, or the defaults if it uses another market."""
-    return (
-        scenario.settings if isinstance(scenario.settings, BilateralConfig) else BilateralConfig()
-    )
+    config = scenario.settings
+    if not isinstance(config, BilateralConfig):
+        config = BilateralConfig(omits_joint_default=True)
+    if scenario.version > 1 and config.omits_joint_default:  # A real community has this default.
+        penalties = structs.replace(config.rules.penalties, joint_default=JointDefault.FREE)
+        return replace(config, rules=structs.replace(config.rules, penalties=penalties))
+    return config

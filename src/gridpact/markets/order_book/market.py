@@ -98,7 +98,7 @@ _REAL = RealSettlement(
     list_pairs=list_pairs,
     has_fixed_trades=True,
 )
-"""Settlement outside simulations: always by meter, as members pay their suppliers themselves."""
+"""Settlement of real markets: always by meter, as members pay their suppliers themselves."""
 
 
 def choose_simulated_settlement(market: Market) -> FirmMarket | MeteredMarket:

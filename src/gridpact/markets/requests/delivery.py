@@ -1,4 +1,4 @@
-"""Metered settlement of the request market; all other energy is settled with the grid."""
+"""The part of the request market's trades that the meters confirm."""
 
 from __future__ import annotations
 

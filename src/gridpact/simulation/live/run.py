@@ -16,6 +16,7 @@ import msgspec
 
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import make_folder, write_atomically
+from gridpact.core.log import get_logger
 from gridpact.core.model import Phase, Profiles, Scenario, SlotState
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.keys import slot_key
@@ -40,6 +41,8 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.clock import MarketClock
 
 LEDGER, BEFORE, JOURNAL = "ledger", "before", "journal.jsonl"
+
+_log = get_logger(__name__)
 
 
 class LiveRun:
@@ -164,7 +167,11 @@ async def open_run(
     else:
         profiles = await asyncio.to_thread(load_profiles, scenario)
     genesis = genesis_of(scenario, SimulatedKeys(scenario.seed), is_live=True)
-    engine = await ReplayingEngine.start(_open_store(folder, genesis))
+    store = _open_store(folder, genesis)
+    if store.genesis.markets[0].community_rules != genesis.markets[0].community_rules:
+        _log.warning("this ledger stays in scenario version 1; the next one gets version 2")
+        scenario = replace(scenario, version=1)
+    engine = await ReplayingEngine.start(store)
     run = LiveRun(scenario, profiles, engine, journal, clock, patience_s)
     for note in journal.read():  # Members may have made changes while the run was opened.
         run.remember(note)
@@ -177,6 +184,9 @@ def _open_store(folder: Path, genesis: Genesis) -> LedgerStore:
         store = LedgerStore.open(folder / LEDGER)
         # A market that an earlier release started goes on under the rules that it began with.
         as_begun = msgspec.structs.replace(genesis, app_version=store.genesis.app_version)
+        if store.genesis.markets[0].community_rules is None:
+            market = msgspec.structs.replace(genesis.markets[0], community_rules=None)
+            as_begun = msgspec.structs.replace(as_begun, markets=[market])
         is_same = genesis_hash(store.genesis) == genesis_hash(as_begun)
         if is_same and store.keys_with_prefix("slot/"):
             return store

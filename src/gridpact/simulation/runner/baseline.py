@@ -254,7 +254,7 @@ def _value_netting(
     network fee, where that pays. A sharing key may allocate less, so this is then an upper bound.
     """
     has_book = bool(MARKETS[scenario.mechanism].match)
-    can_net = has_book or scenario.mechanism == "sharing"
+    can_net = has_book or scenario.mechanism == "sharing" or scenario.version > 1
     if not can_net or not any(member.registers for member in scenario.members):
         return 0
     is_firm = has_book and scenario.settlement is Settlement.FIRM

@@ -44,6 +44,7 @@ from gridpact.simulation.runner.clock import BATCH, MarketClock
 from gridpact.simulation.runner.duties import SimulatedDuties
 from gridpact.simulation.runner.genesis import (
     billing_day,
+    has_community_rules,
     list_preferences,
     list_tariffs,
     market_of,
@@ -122,7 +123,8 @@ class DayTrader:
         network = scenario.network
         self.lines = GridOperator(network, scenario.members) if network is not None else None
         has_book = Feature.ORDER_BOOK not in MARKETS[scenario.mechanism].lacks
-        self._is_shared = has_book and scenario.settlement is Settlement.METERED
+        is_metered_book = has_book and scenario.settlement is Settlement.METERED
+        self._is_shared = is_metered_book or has_community_rules(scenario)
         """Whether settlement also shares feed-in that has no contract."""
         self._routes = self.lines.routes() if self.lines is not None else None
         """Data with which the ledger verifies paths; None if paths are not recorded there."""

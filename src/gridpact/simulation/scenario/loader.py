@@ -21,7 +21,6 @@ from gridpact.core.model import (
     Tariff,
     TieRule,
 )
-from gridpact.core.model.scenario import SCORE_TOLERANCE_PERMILLE
 from gridpact.core.registry import MARKETS
 from gridpact.core.units import INT64_MAX, PERMILLE, SECONDS_PER_DAY
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, parse_zone, row_of_days
@@ -39,6 +38,7 @@ from gridpact.simulation.scenario.heating_tables import read_weather
 from gridpact.simulation.scenario.homes import RunDays
 from gridpact.simulation.scenario.market_settings import (
     ORDERS_PER_SLOT,
+    get_default_tolerance_permille,
     refuse_keys_of_others,
     settings_reader,
 )
@@ -63,7 +63,7 @@ SLOT_LENGTH_MIN_S = 60
 ORDERS_PER_SLOT_MAX = 100
 SEALED_DEPOSIT_MAX_MICRO = 10**12
 """Maximum deposit per sealed order: a million units of currency."""
-BUILTIN = ("rural-day",)
+BUILTIN = ("rural-day", "rural-day-v1")
 """Scenarios that ship with the package."""
 TIES = {"pro_rata": TieRule.PRO_RATA, "time": TieRule.TIME}
 VOTING = {name: name for name in ("fixed", "scores", "delegates")}
@@ -254,7 +254,7 @@ def _read(
         participation_permille=market.integer(
             "participation_permille", 0, PARTICIPATION_MAX, default=0
         ),
-        tolerance_permille=_read_tolerance(market, scored=settings.scored),
+        tolerance_permille=_read_tolerance(market, version, scored=settings.scored),
     )
     refuse_keys_of_others(market)
     for table in (network, market, top):
@@ -316,12 +316,14 @@ def _read_sealed_deposit(market: TableReader) -> int:
     )
 
 
-def _read_tolerance(market: TableReader, *, scored: bool) -> int:
+def _read_tolerance(market: TableReader, version: int, *, scored: bool) -> int:
     """Read the tolerated share of undelivered contract energy, which needs member scores."""
     score_settings = market.get_raw("scores"), market.get_raw("participation_permille")
     if not (scored or any(score_settings) or market.get_raw("voting") in {"scores", "delegates"}):
         market.refuse(("tolerance_permille",), "members are scored only with scores = true")
-    return market.integer("tolerance_permille", 0, PERMILLE, default=SCORE_TOLERANCE_PERMILLE)
+    return market.integer(
+        "tolerance_permille", 0, PERMILLE, default=get_default_tolerance_permille(version)
+    )
 
 
 def _read_metering(table: TableReader) -> MeteringPolicy:

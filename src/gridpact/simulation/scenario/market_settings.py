@@ -6,8 +6,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError
+from gridpact.core.model.scenario import SCORE_TOLERANCE_PERMILLE
 from gridpact.core.registry import MARKETS, load
 from gridpact.energy.tables.toml_table import Findings, TableReader
+from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING
 from gridpact.simulation.scenario.series_tables import check_series
 
 if TYPE_CHECKING:
@@ -58,6 +60,11 @@ def settings_reader(mechanism: str) -> SettingsReader:
     import_path = MARKETS[mechanism].settings
     reader: SettingsReader = load(import_path)() if import_path else SettingsReader()
     return reader
+
+
+def get_default_tolerance_permille(version: int) -> int:
+    """Return the default of `tolerance_permille`, which from version 2 on is a real market's."""
+    return HOUSEHOLD_SCORING.tolerance_permille if version > 1 else SCORE_TOLERANCE_PERMILLE
 
 
 def in_market(scenario: Scenario, market: str) -> Scenario:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model import SUN
 from gridpact.energy.metering.detection.vocabulary import id_of
+from gridpact.simulation.scenario.loader import VERSION
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -71,7 +72,7 @@ class Draft:
     def to_toml(self, folder: Path | None) -> str:
         """Return the file's text, with paths relative to a folder, or absolute ones."""
         lines = [
-            "version = 1",
+            f"version = {VERSION}",
             f"name = {_quote(id_of(folder.resolve().name) if folder else 'trial')}",
             'currency = "EUR"',
             f"time_zone = {_quote(self.time_zone)}",

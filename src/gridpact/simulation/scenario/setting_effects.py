@@ -16,13 +16,14 @@ from gridpact.core.model import FeePayer, Forecasting, Quoting, Settlement, TieR
 from gridpact.core.model.assets import PEAK_PREMIUM_MICRO_PER_KWH, Planning
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.grid_terms import list_controllable_w
-from gridpact.core.model.scenario import SCORE_TOLERANCE_PERMILLE, CertificatePolicy
+from gridpact.core.model.scenario import CertificatePolicy
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.ledger.rules.voting import BY_SCORE, DELEGATED, FIXED
 from gridpact.simulation.scenario.grid_terms import has_one_local_grid
 from gridpact.simulation.scenario.implausible_values import IMPLAUSIBLE, list_implausible_values
 from gridpact.simulation.scenario.market_settings import (
     ORDERS_PER_SLOT,
+    get_default_tolerance_permille,
     has_foreign_settings,
     settings_reader,
 )
@@ -209,7 +210,7 @@ SETTINGS = (
     ),
     _Row(
         "market.tolerance_permille",
-        lambda s: s.tolerance_permille != SCORE_TOLERANCE_PERMILLE,
+        lambda s: s.tolerance_permille != get_default_tolerance_permille(s.version),
         (_CONTRACTS,),
     ),
     _Row("network.routing", lambda s: s.network and s.network.routing is not None, (_TRADES,)),

@@ -28,7 +28,7 @@ COVERED_FIELDS: dict[type, str] = {
     Scenario: "name seed currency time_zone first_day days slot_length_s market_id tie "
     "orders_per_slot network tariff profiles members forecasting metering settlement fee_payer "
     "grid_charges import_limits "
-    "gates carbon weather mechanism version",
+    "gates carbon weather mechanism version tolerance_permille",
     Member: "group "
     "participant_id bus load_column pv_column load_nominal_w pv_nominal_w account agent "
     "home registers from_day to_day label plant preference",

@@ -35,7 +35,7 @@ def test_agents_trade_between_the_limits_without_rejections(tmp_path, min_w, max
     result = run_scenario(build_scenario(UnitSettings(min_w, max_w)), tmp_path / "ledger")
     assert set(result.receipts) == {"ACCEPTED"}
     assert not [remark for remark in result.remarks if "rejected" in remark]
-    sold_wh = {slot.traded_wh for slot in result.slots} - {0}
+    sold_wh = {slot.shared.contracted_wh for slot in result.slots} - {0}
     assert min_w <= min(sold_wh) <= max(sold_wh) <= max_w
 
 

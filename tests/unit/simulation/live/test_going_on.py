@@ -343,3 +343,10 @@ def test_batteries_hold_the_recorded_carbon_without_a_replay(tmp_path: Path) -> 
     with capture_logs():
         live(tmp_path / "live", edited, run_to_the_end)
     assert audit_ledger(tmp_path / "live" / "before").ok
+
+
+def test_a_ledger_of_version_1_ends_under_its_rules_when_the_version_is_raised(tmp_path):
+    scenario, folder = two_days(tmp_path), tmp_path / "live"
+    live(folder, scenario, until_stopped)
+    live(folder, replace(scenario, version=2), until_over)
+    assert root_after(folder) == run(scenario, tmp_path / "batch").result.ledger.market_state_root

@@ -290,7 +290,7 @@ def test_built_in_scenario_is_the_sunny_working_day() -> None:
 
 CASES = [
     # top level
-    ("version = 1", "version = 2", "version: 2 is not a version"),
+    ("version = 1", "version = 3", "version: 3 is not a version"),
     ("version = 1\n", "", "version: is missing"),
     ("version = 1", 'version = "1"', "version: '1' is not allowed"),
     ('name = "village"', 'name = "Village Green"', "name: 'Village Green' is not a valid name"),

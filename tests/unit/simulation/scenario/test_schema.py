@@ -24,6 +24,7 @@ from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.metering.plausibility import HIGHEST_W
 from gridpact.energy.tables.toml_table import NAME_PATTERN, short_name
 from gridpact.simulation.scenario.home_tables import DEFAULT_PERMILLE
+from gridpact.simulation.scenario.market_settings import get_default_tolerance_permille
 from gridpact.simulation.scenario.members import DEFAULT_SHADE_PERCENT
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -36,9 +37,11 @@ APPLIED_LATER = {
     "agents.shade_max_percent": DEFAULT_SHADE_PERCENT,
     "battery.charge_permille": DEFAULT_PERMILLE,
     "battery.discharge_permille": DEFAULT_PERMILLE,
+    "market.joint_default": "free",
+    "market.tolerance_permille": get_default_tolerance_permille(2),
     "profiles.highest_w": HIGHEST_W,
 }
-"""Defaults of the keys that the loader reads with a placeholder as their default."""
+"""Defaults of the keys that the loader reads with a placeholder, or with that of version 1."""
 
 
 def keys_of(schema: dict[str, Any], prefix: str = "") -> dict[str, dict[str, Any]]:
@@ -70,7 +73,7 @@ def test_schema_allows_the_same_values_as_the_loader(asked: list[Ask]) -> None:
     for ask in asked:
         held = KEYS[ask.path]
         if ask.path == "version":
-            assert held["const"] == 1
+            assert held["enum"] == [1, 2]
         elif ask.kind == "integer":
             assert (held["type"], held["minimum"], held["maximum"]) == ("integer", *ask.allowed), (
                 ask

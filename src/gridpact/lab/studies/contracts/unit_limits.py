@@ -60,7 +60,7 @@ def sign_sales(*, is_limited: bool) -> list[bool]:
 
 
 async def _sign_sales(folder: Path, limits: list[UnitLimits | None]) -> list[bool]:
-    village = builtin_scenario()
+    village = builtin_scenario("rural-day-v1")
     members = village.members[: len(SALES) + 1]
     scenario = replace(village, mechanism="bilateral", members=members, network=None, carbon=None)
     buyer, *sellers = (member.participant_id for member in members)

@@ -125,7 +125,7 @@ def measure_ledger() -> LedgerDay:
     """Trade the built-in day on a single-process ledger and measure its cost."""
     began = processor_s()
     with tempfile.TemporaryDirectory() as folder:
-        result = run_scenario(builtin_scenario(), Path(folder) / "ledger")
+        result = run_scenario(builtin_scenario("rural-day-v1"), Path(folder) / "ledger")
     return LedgerDay(processor_s() - began, result.sizes["store"] / 1e6)
 
 

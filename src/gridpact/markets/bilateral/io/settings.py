@@ -42,6 +42,7 @@ class BilateralSettings(SettingsReader):
         return BilateralConfig(
             read_rules(market, joint_default="shared"),
             market.integer("contract_percent", 1, 100, default=CONTRACT_PERCENT),
+            omits_joint_default=not market.has("joint_default"),
         )
 
     def member(self, row: TableReader, slot_length_s: int) -> UnitSettings:

@@ -22,6 +22,7 @@ from gridpact.core.text.amounts import (
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import period_text
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
+from gridpact.ledger.settlement.sharing import shared_id
 from gridpact.simulation.reports.changes import PENALTIES
 from gridpact.simulation.reports.names import labels_of, member_name
 from gridpact.simulation.reports.page.elements import rest_note
@@ -84,7 +85,7 @@ def own_by_member(
             deals.sells |= name == contract.seller
             deals.buys |= name == contract.buyer
     documents: tuple[BillResult | CreditResult, ...] = (*result.bills, *result.credits)
-    sides = _sides(documents)
+    sides = _sides(result.scenario.market_id, documents)
     for document in documents:
         name = document.participant_id
         for line in document.lines:
@@ -98,12 +99,13 @@ def own_by_member(
     return dict(by_member)
 
 
-def _sides(documents: Sequence[BillResult | CreditResult]) -> dict[str, set[str]]:
-    """Return the two members of each trade."""
+def _sides(market: str, documents: Sequence[BillResult | CreditResult]) -> dict[str, set[str]]:
+    """Return the two members of each trade; shared energy has no counterparty."""
     sides: dict[str, set[str]] = defaultdict(set)
     for document in documents:
         for line in document.lines:
-            if line.kind in OF_TRADES and line.energy_wh:
+            is_shared = line.reference == shared_id(market, line.slot_start_s)
+            if line.kind in OF_TRADES and line.energy_wh and not is_shared:
                 sides[line.reference].add(document.participant_id)
     return sides
 

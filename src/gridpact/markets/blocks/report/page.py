@@ -89,8 +89,8 @@ class BlockReport(MarketReport):
         rows = [self._row(block) for block in self.blocks[:BLOCKS_SHOWN]]
         rest = rest_note(BLOCKS_SHOWN, len(self.blocks), "run.json has all of them")
         caption = (
-            "Loads that can be deferred but not interrupted. The loads of rejected blocks ran on "
-            "grid energy."
+            "Loads that can be deferred but not interrupted. The loads of rejected blocks ran as "
+            "their homes had planned them."
         )
         return joined(tag("p", caption), wide_table("Blocks", headings, rows), rest)
 

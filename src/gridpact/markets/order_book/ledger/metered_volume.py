@@ -103,7 +103,7 @@ def _confirm(
 def divide(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Allocate a slot's metered energy among the members of an order-book market.
+    """Allocate a slot's metered energy in an order book of a scenario of version 1.
 
     Ours.
     """

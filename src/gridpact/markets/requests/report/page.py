@@ -65,10 +65,11 @@ class RequestReport(MarketReport):
         """Add the share of requests served locally, and the peak grid import."""
         requested_wh = sum(gate.requested_wh for gate in self.gates)
         accepted_wh = sum(gate.accepted_wh for gate in self.gates)
+        suppliers = "Sharing and the grid" if self.result.scenario.version > 1 else "The grid"
         return super().facts() | {
             "Requested": (
                 f"{kwh_text(requested_wh)} kWh at {counted(len(self.gates), 'gate')}; neighbours "
-                f"agreed to supply {percent_text(accepted_wh, requested_wh)}. The grid supplied "
+                f"agreed to supply {percent_text(accepted_wh, requested_wh)}. {suppliers} supplied "
                 "the rest, including trades that the meters did not confirm"
             ),
             "Grid peak": f"{kwh_text(_import_w(self.peak))} kW, "
