@@ -40,8 +40,8 @@ def read_schedule(*command):
 def compute_microgrid_line(folder, hours):
     """Return the energy and cents of Ada's trades with Sun, from the bids of both buyers.
 
-    The buyers save 32 - 5 cents per kWh and Sun gives up 8 + 5, so each of the three members gains
-    a third of 14 cents for every kWh that Sun delivers.
+    The buyers save 32 - 5 cents per kWh and Sun gives up 8, so each of the three members gains
+    a third of 19 cents for every kWh that Sun delivers.
     """
     ada_wh, ben_wh = (
         {
@@ -56,5 +56,5 @@ def compute_microgrid_line(folder, hours):
         assert agreed_wh > EXPORT_WH
         own_wh = round(EXPORT_WH * ada_wh[start_s] / agreed_wh)
         energy_wh += own_wh
-        amount_nano += own_wh * 270_000 - EXPORT_WH * 140_000 // 3
+        amount_nano += own_wh * 270_000 - EXPORT_WH * 190_000 // 3
     return energy_wh, to_cents(amount_nano)

@@ -34,7 +34,7 @@ from gridpact.core.units import fits_int64, money_nano
 from gridpact.ledger.kernel import AmountOverflowError, Draft, Leg, account_key, owner_of
 from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.rules.admission import admit, is_metered
-from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_group, position_key, slot_key
 from gridpact.ledger.rules.terms import StateReader
@@ -52,6 +52,7 @@ from gridpact.markets.microgrid.demand_steps import (
     with_steps,
     without_steps,
 )
+from gridpact.markets.microgrid.network_fee import counts_fee_once, halve_fee, move_fee_to_buyer
 from gridpact.markets.microgrid.rules import BargainRules, bargain_rules
 
 _FIRST_CLEARING_VERDICT = 60
@@ -91,6 +92,18 @@ def terms_of_window(rules: BargainRules, tariffs: list[SlotTariff]) -> Microgrid
         fee_per_side_micro_per_kwh=tariffs[0].network_fee_micro_per_kwh,
         end_micro_per_kwh=rules.end_micro_per_kwh,
     )
+
+
+def read_clearing_terms(
+    state: StateReader, genesis: Genesis, market: Market, start_s: int
+) -> MicrogridTerms:
+    """Return the prices by which a slot's clearing is solved and verified."""
+    tariffs = tariffs_of_window(state, market, start_s)
+    terms = terms_of_window(cast("BargainRules", market.rules), tariffs)
+    if not counts_fee_once(state, genesis, market, start_s):
+        return terms
+    half = halve_fee(tariffs[0].network_fee_micro_per_kwh)
+    return msgspec.structs.replace(terms, fee_per_side_micro_per_kwh=half)
 
 
 # Bids
@@ -225,7 +238,7 @@ def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) ->
     bids = {owner: stored for owner, stored in all_bids.items() if owner not in body.left_out}
     if body.left_out != [owner for owner in all_bids if owner not in bids] or not bids:
         return Verdict.LEFT_OUT_WRONG
-    terms = terms_of_window(rules, tariffs_of_window(draft, market, start_s))
+    terms = read_clearing_terms(draft, call.rules.genesis, market, start_s)
     failure = verify(
         terms,
         [stored.bid for stored in bids.values()],
@@ -239,6 +252,9 @@ def propose_clearing(call: Call, body: ProposeClearing, payload: Certificate) ->
     offered = {owner: stored.bid for owner, stored in bids.items()}
     first = plan[:, :, 0].tolist()
     agreements = agreements_of(terms, offered, first, payload.first_transfer_nano)
+    if counts_fee_once(draft, call.rules.genesis, market, start_s):
+        fee = slot.tariff.network_fee_micro_per_kwh
+        agreements = [move_fee_to_buyer(agreement, fee) for agreement in agreements]
     deposits_nano = [stored.escrow_nano for stored in bids.values()]
     if any(
         agreement.escrow_nano > deposit

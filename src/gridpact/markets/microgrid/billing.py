@@ -5,9 +5,9 @@ Source: [AEPS22], section 2.1.2, contract SC2 (check, pay).
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
-from gridpact.core.model import Agreement, BillLine, LineKind, Reading, Side, SlotState
+from gridpact.core.model import Agreement, BillLine, LineKind, Reading, Side, SlotState, SlotTariff
 from gridpact.ledger.days.pairs import PairedSide, PairedSlot, PairedTrade
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
@@ -44,11 +44,23 @@ def confirm_flows(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
     """Return a slot's bill lines for the agreed energy that both parties' meters confirm."""
+    agreements = agreements_of(draft, market.market, start_s)
+    return confirm_agreements(market.market, start_s, slot.tariff, agreements, readings)
+
+
+def confirm_agreements(
+    market: str,
+    start_s: int,
+    tariff: SlotTariff,
+    agreed: Mapping[str, Agreement],
+    readings: Readings,
+) -> Division:
+    """Return the result of `confirm_flows` for agreements that are given in id order."""
     lines = confirmed_lines(
-        market=market.market,
+        market=market,
         slot_start_s=start_s,
-        tariff=slot.tariff,
-        agreements=agreements_of(draft, market.market, start_s),
+        tariff=tariff,
+        agreements=agreed,
         metered={owner: metered_in(own_readings) for owner, own_readings in readings.items()},
     )
     return Division(lines, sum(exchanged_wh(own, LineKind.SALE) for own in lines.values()), None)

@@ -6,7 +6,7 @@ from collections import Counter
 
 from gridpact.core.model import Agreement, Clearing, Phase, Reading, Role, Side, SlotBid, SlotState
 from gridpact.core.model.microgrids import SlotSteps
-from gridpact.ledger.days.slot_settlement import RealSettlement, has_terms
+from gridpact.ledger.days.slot_settlement import RealSettlement, settles_as_real
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import RELEASED_RULES, KindRule, Mechanism, Sale
@@ -108,7 +108,7 @@ def _deliveries(draft: Draft, market: Market, start_s: int, slot: SlotState) -> 
         for shortfall in list_shortfalls(start_s, slot.tariff, agreements, chosen):
             if shortfall.side == Side.BID:
                 unused_wh[shortfall.creditor, shortfall.debtor] = shortfall.missing_wh
-    send = deliver_export if has_terms(draft, market.market, start_s) else deliver
+    send = deliver_export if settles_as_real(draft, market, start_s) else deliver
     return [
         Delivery(
             seller,

@@ -24,11 +24,14 @@ class MicrogridSlot:
     content_uwh: tuple[int, ...]
     """Content of each storage after the slot."""
     sent_wh: tuple[int, ...]
+    """Energy delivered to other microgrids; from scenario version 2 on, also by sharing."""
     received_wh: tuple[int, ...]
     missing_wh: tuple[int, ...]
     """Energy sold but not delivered."""
     penalty_nano: tuple[int, ...]
     """Compensation paid for undelivered energy."""
+    transfer_nano: tuple[int, ...]
+    """Payment for the energy exchanged with other microgrids; positive if received."""
     cost_nano: tuple[int, ...]
     """Realised cost: green-energy shortage, turbine, grid, fees, transfers and penalties."""
     solver: str = ""
@@ -44,4 +47,4 @@ class MicrogridOutcome:
     slots: tuple[MicrogridSlot, ...]
     """One result per slot of the run."""
     alone_cost_nano: tuple[tuple[int, ...], ...]
-    """Cost by slot and microgrid without trade, each with its own plan and storage."""
+    """Cost by slot and microgrid in the paired run without a market."""

@@ -58,6 +58,7 @@ TRADED = MicrogridSlot(
     received_wh=(0, 3000),
     missing_wh=(1000, 0),
     penalty_nano=(300_000_000, 0),
+    transfer_nano=(700_000_000, -700_000_000),
     cost_nano=(-400_000_000, 900_000_000),
 )
 ALONE = (-200_000_000, 1_100_000_000)
@@ -72,6 +73,7 @@ IDLE = MicrogridSlot(
     received_wh=(0, 0),
     missing_wh=(0, 0),
     penalty_nano=(0, 0),
+    transfer_nano=(0, 0),
     cost_nano=(1_000_000_000, 2_000_000_000),
 )
 SLOTS = (TRADED, IDLE)

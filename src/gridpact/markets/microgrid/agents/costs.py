@@ -1,126 +1,109 @@
-"""Realised costs of microgrids per slot, with and without trade."""
+"""Realised costs of microgrids per slot."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.core.errors import GridpactError
-from gridpact.core.model import LineKind, SlotTariff
+from gridpact.core.model import FeePayer, LineKind, Quality, Reading, SlotTariff
 from gridpact.core.units import PICO_PER_NANO, floor_divide, money_nano
+from gridpact.ledger.days.slot_settlement import share_simulated_remainder
+from gridpact.ledger.rules.metered_settlement import add_grid_lines
+from gridpact.ledger.settlement.sharing import exchanged_wh
 from gridpact.markets.microgrid.agents.days import Day
+from gridpact.markets.microgrid.billing import confirm_agreements
 from gridpact.markets.microgrid.demand_steps import loss_nano
 from gridpact.markets.microgrid.settlement import (
-    NO_AGREEMENT,
     Delivery,
     MicrogridReading,
     bargain_lines,
-    deliver,
+    charged_wh,
     exchange_wh,
 )
+from gridpact.simulation.runner.metering import registers_wh
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping
 
-    from gridpact.core.model import Agreement, BillLine, MicrogridBid, SlotPrices
+    from gridpact.core.model import Agreement, BillLine, MicrogridBid
     from gridpact.markets.microgrid.agents.days import Data
+
+_MARKET = "microgrids"
+_TRADE_KINDS = (LineKind.TRANSFER, LineKind.SALE, LineKind.PURCHASE)
+_Lines = dict[str, list["BillLine"]]
 
 
 class Costs(NamedTuple):
-    """Deliveries and realised costs of one slot, by microgrid."""
+    """One microgrid's deliveries and realised costs in a slot; see `MicrogridSlot`."""
 
-    deliveries: list[Delivery]
-    received_wh: list[int]
-    missing_wh: list[int]
-    """Energy sold but not delivered."""
-    penalty_nano: list[int]
-    cost_nano: list[int]
-    unbilled_nano: list[int]
+    sent_wh: int
+    received_wh: int
+    missing_wh: int
+    penalty_nano: int
+    transfer_nano: int
+    cost_nano: int
+    unbilled_nano: int
     """The part of `cost_nano` that is on no bill: fuel and unmet green demand."""
-    grid_wh: list[int]
-    """Net exchange with the grid; positive for export."""
 
 
 def slot_costs(
-    day: Day, index: int, names: Sequence[str], agreements: list[Agreement], prices: SlotPrices
-) -> Costs:
+    data: Data, day: Day, index: int, agreements: Mapping[str, Agreement]
+) -> list[Costs]:
     """Settle a slot as the ledger does, and add turbine costs and green-energy shortage costs."""
-    metered = day.read_meters(index)
-    lines = bargain_lines(
-        market="microgrids",
-        slot_start_s=0,
-        tariff=SlotTariff(
-            prices.retail_micro_per_kwh,
-            prices.feed_in_micro_per_kwh,
-            prices.network_fee_micro_per_kwh,
-            "-",
-            "-",
-        ),
-        agreements=dict(zip(names, agreements, strict=True)),
-        metered=dict(zip(names, metered, strict=True)),
-    )
-    deliveries = [deliver(*pair) for pair in zip(agreements, metered, strict=True)]
-    received = dict.fromkeys(names, 0)
-    for agreement, delivery in zip(agreements, deliveries, strict=True):
-        for flow, sent_wh in zip(agreement.sales, delivery.sent_wh, strict=True):
-            received[flow.counterparty] += sent_wh
-    owed = [
-        [
-            line
-            for line in lines[name]
-            if line.kind == LineKind.COMPENSATION and line.amount_nano < 0
-        ]
-        for name in names
-    ]
-    costs = [
-        realised_cost_nano(
-            day.truth[row],
-            index - day.first,
-            agreements[row],
-            metered[row],
-            deliveries[row],
-            received[name],
-            lines[name],
+    metered = dict(zip(agreements, day.read_meters(index), strict=True))
+    confirmed, lines = _settle(data, index, agreements, metered)
+    costs = []
+    for truth, (name, agreed) in zip(day.truth, agreements.items(), strict=True):
+        own = lines[name]
+        sent_wh = exchanged_wh(own, LineKind.SALE)
+        received_wh = exchanged_wh(own, LineKind.PURCHASE)
+        delivery = Delivery(charged_wh(agreed, metered[name].generated_wh), [sent_wh])
+        cost_nano = realised_cost_nano(
+            truth, index - day.first, agreed, metered[name], delivery, received_wh, own
         )
-        for row, name in enumerate(names)
-    ]
-    return Costs(
-        deliveries=deliveries,
-        received_wh=list(received.values()),
-        missing_wh=[sum(line.energy_wh for line in owed_lines) for owed_lines in owed],
-        penalty_nano=[-sum(line.amount_nano for line in owed_lines) for owed_lines in owed],
-        cost_nano=costs,
-        unbilled_nano=[
-            cost_nano + sum(line.amount_nano for line in lines[name])
-            for name, cost_nano in zip(names, costs, strict=True)
-        ],
-        grid_wh=list(map(exchange_wh, agreements, metered, deliveries, received.values())),
-    )
-
-
-def simulate_alone(data: Data, names: Sequence[str]) -> list[Costs]:
-    """Return the costs of each slot when the same days are simulated without trade."""
-    from gridpact.markets.microgrid.solver.proposal import plan_alone
-
-    costs: list[Costs] = []
-    content_uwh: list[int] | None = None
-    for number in range(len(data.profiles.days)):
-        day = Day(data, number, content_uwh)
-        for index in range(day.first, day.end):
-            try:
-                plans = plan_alone(day.terms(index), day.bids(index))
-            # As in a slot without a clearing, the storage stays idle.
-            except GridpactError:
-                plans = [NO_AGREEMENT] * len(names)
-            plans = [
-                plan if is_member else NO_AGREEMENT
-                for plan, is_member in zip(plans, day.is_member, strict=True)
-            ]
-            result = slot_costs(day, index, names, plans, data.prices[index])
-            for row, delivery in enumerate(result.deliveries):
-                day.sites.follow(row, plans[row], delivery.charged_wh)
-            costs.append(result)
-        content_uwh = day.sites.content_uwh
+        sold_wh = sum(flow.energy_wh for flow in agreed.sales)
+        compensation_nano = (line.amount_nano for line in own if line.kind == LineKind.COMPENSATION)
+        costs.append(
+            Costs(
+                sent_wh=sent_wh,
+                received_wh=received_wh,
+                missing_wh=sold_wh - exchanged_wh(confirmed[name], LineKind.SALE),
+                penalty_nano=sum(max(0, -nano) for nano in compensation_nano),
+                transfer_nano=sum(line.amount_nano for line in own if line.kind in _TRADE_KINDS),
+                cost_nano=cost_nano,
+                unbilled_nano=cost_nano + sum(line.amount_nano for line in own),
+            )
+        )
     return costs
+
+
+def compute_net_wh(agreement: Agreement, gross: MicrogridReading) -> int:
+    """Return the net energy of a microgrid that follows its agreement; + is export."""
+    return exchange_wh(agreement, gross, Delivery(charged_wh(agreement, gross.generated_wh), []), 0)
+
+
+def _settle(
+    data: Data, index: int, agreed: Mapping[str, Agreement], gross: Mapping[str, MicrogridReading]
+) -> tuple[_Lines, _Lines]:
+    """Return a slot's bill lines before and after the remainder is shared."""
+    prices = data.prices[index]
+    fee = prices.network_fee_micro_per_kwh
+    tariff = SlotTariff(prices.retail_micro_per_kwh, prices.feed_in_micro_per_kwh, fee, "-", "-")
+    if data.scenario.version == 1:
+        lines = bargain_lines(
+            market=_MARKET, slot_start_s=0, tariff=tariff, agreements=agreed, metered=gross
+        )
+        return lines, lines
+    readings = {}
+    for row, member in enumerate(data.scenario.members):
+        name = member.participant_id
+        net_wh = compute_net_wh(agreed[name], gross[name])
+        energies_wh = registers_wh(member, data.profiles, row, index, net_wh)
+        readings[name] = [Reading(name, name, 0, Quality.MEASURED, *energies_wh)]
+    # The ledger breaks ties of rounding by id.
+    readings = dict(sorted(readings.items()))
+    trades = confirm_agreements(_MARKET, 0, tariff, dict(sorted(agreed.items())), readings)
+    shared = share_simulated_remainder(_MARKET, 0, tariff, FeePayer.BUYER, trades, readings)
+    return dict(trades.lines), add_grid_lines(shared, 0, tariff, readings)[0]
 
 
 def realised_cost_nano(
@@ -145,10 +128,13 @@ def realised_cost_nano(
     green_wh = metered.generated_wh + agreement.discharge_wh - delivery.charged_wh
     kept_wh = green_wh - sum(delivery.sent_wh) + received_wh
     used_wh = max(0, min(kept_wh, metered.consumed_wh))
-    short_wh = max(0, truth.green_demand_wh[period] - used_wh)
-    turbine = truth.turbine
-    turbine_pico = turbine.quadratic_pico_per_wh2 * agreement.turbine_wh**2
-    linear = money_nano(turbine.linear_micro_per_kwh, agreement.turbine_wh)
-    billed = sum(line.amount_nano for line in lines)
-    loss = loss_nano(truth, period, short_wh)
-    return loss + linear + floor_divide(turbine_pico, PICO_PER_NANO) - billed
+    billed_nano = sum(line.amount_nano for line in lines)
+    return compute_unbilled_nano(truth, period, used_wh, agreement.turbine_wh) - billed_nano
+
+
+def compute_unbilled_nano(truth: MicrogridBid, period: int, green_wh: int, turbine_wh: int) -> int:
+    """Return the cost of a turbine's fuel, and of the green demand that `green_wh` leaves unmet."""
+    short_wh = max(0, truth.green_demand_wh[period] - green_wh)
+    turbine_pico = truth.turbine.quadratic_pico_per_wh2 * turbine_wh**2
+    linear = money_nano(truth.turbine.linear_micro_per_kwh, turbine_wh)
+    return loss_nano(truth, period, short_wh) + linear + floor_divide(turbine_pico, PICO_PER_NANO)

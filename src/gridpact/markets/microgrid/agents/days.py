@@ -11,6 +11,7 @@ from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.units import PERMILLE
 from gridpact.markets.microgrid.agents.bids import build_bid
 from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
+from gridpact.markets.microgrid.network_fee import halve_fee
 from gridpact.markets.microgrid.settings import (
     bargaining_of,
     in_slot,
@@ -39,10 +40,11 @@ class Data:
     def terms(self, first: int, end: int) -> MicrogridTerms:
         """Return the prices of a window of slots."""
         window = self.prices[first:end]
+        fee = window[0].network_fee_micro_per_kwh
         return MicrogridTerms(
             retail_micro_per_kwh=[price.retail_micro_per_kwh for price in window],
             feed_in_micro_per_kwh=[price.feed_in_micro_per_kwh for price in window],
-            fee_per_side_micro_per_kwh=window[0].network_fee_micro_per_kwh,
+            fee_per_side_micro_per_kwh=halve_fee(fee) if self.scenario.version > 1 else fee,
             end_micro_per_kwh=bargaining_of(self.scenario).end_micro_per_kwh,
         )
 
@@ -86,10 +88,6 @@ class Day:
         if content_uwh is not None:
             self.sites.content_uwh = list(content_uwh)
 
-    def terms(self, index: int) -> MicrogridTerms:
-        """Return the prices of the window from a slot to the end of the day."""
-        return self._data.terms(index, self.end)
-
     def bids(self, index: int) -> list[MicrogridBid]:
         """Return the bids for the rest of the day; only the first slot will be executed."""
         bids = self.sites.bids(index - self.first)
@@ -102,7 +100,7 @@ class Day:
         ]
 
     def read_meters(self, index: int) -> list[MicrogridReading]:
-        """Return the readings of each microgrid's two meters in a slot."""
+        """Return each microgrid's gross generation and load in a slot."""
         period = index - self.first
         return [
             MicrogridReading(bid.renewable_wh[period], bid.load_wh[period], "")

@@ -16,12 +16,10 @@ from gridpact.markets.microgrid.agents.solver_duty import read_bids
 from gridpact.markets.microgrid.bargaining import (
     clearing_key,
     rank_clearing,
+    read_clearing_terms,
     summarize_clearing,
-    tariffs_of_window,
-    terms_of_window,
 )
 from gridpact.markets.microgrid.exact import window_of
-from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.node.devnet import LEDGER
 from gridpact.node.runtime.ports import unix_address
 from gridpact.operations.leaders import list_leaders
@@ -139,8 +137,7 @@ def _read_result(view: StoreView, sent: list[_Submission], errors: dict[str, str
         return SolvedSlot(refused=refused, passed_over=tuple(reasons.items()))
     best = min(accepted, key=lambda c: rank_clearing(summarize_clearing(c.body, c.certificate, [])))
     market, start_s = view.genesis.markets[0], best.body.slot_start_s
-    tariffs = tariffs_of_window(view, market, start_s)
-    terms = terms_of_window(cast("BargainRules", market.rules), tariffs)
+    terms = read_clearing_terms(view, view.genesis, market, start_s)
     bids = read_bids(view, market.market, start_s)
     included = [bid for owner, bid in bids.items() if owner not in best.body.left_out]
     proposal = read_proposal(window_of(terms, included), best.certificate)

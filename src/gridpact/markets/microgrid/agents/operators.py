@@ -20,20 +20,20 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import build_bid_transaction
-from gridpact.markets.microgrid.agents.costs import simulate_alone, slot_costs
+from gridpact.markets.microgrid.agents.costs import compute_net_wh, slot_costs
 from gridpact.markets.microgrid.agents.days import Data, Day
 from gridpact.markets.microgrid.agents.leaders import NO_BIDS, SolvedSlot, clear_by_leaders
+from gridpact.markets.microgrid.agents.paired_run import simulate_paired_run
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT
 from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.markets.microgrid.settings import NO_STORAGE, NO_TURBINE, bargaining_of, meters_of
-from gridpact.markets.microgrid.settlement import NO_AGREEMENT
+from gridpact.markets.microgrid.settlement import NO_AGREEMENT, MicrogridReading, charged_wh
 from gridpact.simulation.runner.market_agents import (
     NOTHING_COMPARED,
     AgentResults,
     AgreedTrades,
     MemberMeter,
-    PairedEnergy,
     PhysicalFlows,
 )
 from gridpact.simulation.runner.outbox import SolverJobError
@@ -64,14 +64,16 @@ class MicrogridAgents:
         self._members = scenario.members
         self._names = [member.participant_id for member in scenario.members]
         self._dry = DryAccounts()
+        self._has_net_meters = scenario.version > 1
+        """Whether one meter sits at each connection, instead of one each at plant and load."""
         self.meters = [
             MemberMeter(row, meter_id)
             for row, member in enumerate(scenario.members)
-            for meter_id in meters_of(member)
+            for meter_id in ([member.meter_id] if self._has_net_meters else meters_of(member))
         ]
         traded = slice(profiles.history, None)
         gross = np.stack([profiles.pv_wh[:, traded], -profiles.load_wh[:, traded]], axis=1)
-        self.metered_wh = gross.reshape(len(self.meters), -1)
+        self.metered_wh = gross.sum(axis=1) if self._has_net_meters else np.concatenate(gross)
         self.substitute_wh = np.zeros_like(self.metered_wh)
         self._days = 0
         """Number of days begun so far."""
@@ -120,8 +122,6 @@ class MicrogridAgents:
         There is no curtailment, because agreements are not trades that the ledger can curtail.
         """
         slot, bids = self._data.profiles.slots[index], self._day.bids(index)
-        forecast_wh = [wh for bid in bids for wh in (bid.renewable_wh[0], -bid.load_wh[0])]
-        self.substitute_wh[:, index] = forecast_wh
         await self._bid(slot, bids)
         if self._outbox.solver_homes:
             self._solved = await clear_by_leaders(self._outbox, slot)
@@ -135,7 +135,15 @@ class MicrogridAgents:
         self._agreements = [
             entry if isinstance(entry, Agreement) else NO_AGREEMENT for entry in stored
         ]
+        forecasts = [MicrogridReading(bid.renewable_wh[0], bid.load_wh[0], "") for bid in bids]
+        self.substitute_wh[:, index] = self._measure_wh(forecasts)
         return AgreedTrades((), ())
+
+    def _measure_wh(self, gross: Sequence[MicrogridReading]) -> list[int]:
+        """Return each meter's net energy under the current agreements."""
+        if self._has_net_meters:
+            return list(map(compute_net_wh, self._agreements, gross))
+        return [wh for own in gross for wh in (own.generated_wh, -own.consumed_wh)]
 
     async def _clear_by_operator(self, slot: Slot) -> SolvedSlot:
         try:
@@ -167,11 +175,13 @@ class MicrogridAgents:
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> PhysicalFlows:
         """Dispatch storages and turbines as agreed, limited by the available green energy."""
         day, agreed, proposal = self._day, self._agreements, self._solved.proposal
-        costs = slot_costs(day, index, self._names, agreed, self._data.prices[index])
-        self._unbilled_nano.append(costs.unbilled_nano)
-        charged_wh = [delivery.charged_wh for delivery in costs.deliveries]
+        gross = day.read_meters(index)
+        self.metered_wh[:, index] = self._measure_wh(gross)
+        costs = slot_costs(self._data, day, index, dict(zip(self._names, agreed, strict=True)))
+        self._unbilled_nano.append([own.unbilled_nano for own in costs])
+        charges_wh = list(map(charged_wh, agreed, (own.generated_wh for own in gross)))
         for row, agreement in enumerate(agreed):
-            day.sites.follow(row, agreement, charged_wh[row])
+            day.sites.follow(row, agreement, charges_wh[row])
         self._slots.append(
             MicrogridSlot(
                 refused=self._solved.refused,
@@ -179,28 +189,21 @@ class MicrogridAgents:
                 window_surplus_nano=proposal.surplus_nano if proposal is not None else 0,
                 first_surplus_nano=proposal.first_surplus_nano if proposal is not None else 0,
                 content_uwh=tuple(day.sites.content_uwh),
-                sent_wh=tuple(sum(delivery.sent_wh) for delivery in costs.deliveries),
-                received_wh=tuple(costs.received_wh),
-                missing_wh=tuple(costs.missing_wh),
-                penalty_nano=tuple(costs.penalty_nano),
-                cost_nano=tuple(costs.cost_nano),
+                sent_wh=tuple(own.sent_wh for own in costs),
+                received_wh=tuple(own.received_wh for own in costs),
+                missing_wh=tuple(own.missing_wh for own in costs),
+                penalty_nano=tuple(own.penalty_nano for own in costs),
+                transfer_nano=tuple(own.transfer_nano for own in costs),
+                cost_nano=tuple(own.cost_nano for own in costs),
                 solver=self._solved.solver,
                 passed_over=self._solved.passed_over,
             )
         )
-        metered = day.read_meters(index)
         return PhysicalFlows(
-            net_wh=[
-                reading.generated_wh
-                + agreement.discharge_wh
-                + agreement.turbine_wh
-                - reading.consumed_wh
-                - charged
-                for reading, agreement, charged in zip(metered, agreed, charged_wh, strict=True)
-            ],
-            load_wh=[reading.consumed_wh for reading in metered],
-            pv_wh=sum(reading.generated_wh for reading in metered),
-            charged_wh=charged_wh,
+            net_wh=list(map(compute_net_wh, agreed, gross)),
+            load_wh=[own.consumed_wh for own in gross],
+            pv_wh=sum(own.generated_wh for own in gross),
+            charged_wh=charges_wh,
             discharged_wh=[agreement.discharge_wh for agreement in agreed],
             left_uwh=list(day.sites.content_uwh),
             spilled_wh=0,
@@ -209,17 +212,11 @@ class MicrogridAgents:
     def outcome(self) -> AgentResults:
         """Return all slot results, with the costs of the same days without trade."""
         started = time.perf_counter()
-        alone = simulate_alone(self._data, self._names)
-        net_wh = np.array([slot.grid_wh for slot in alone]).T
-        saved_nano = np.array([slot.unbilled_nano for slot in alone]) - np.array(
-            self._unbilled_nano
-        )
+        paired, alone_nano = simulate_paired_run(self._data, np.array(self._unbilled_nano).T)
         starts = list(zip(self._data.profiles.slots, self._slots, strict=True))
         return AgentResults(
-            own=MicrogridOutcome(
-                tuple(self._slots), tuple(tuple(slot.cost_nano) for slot in alone)
-            ),
-            paired=PairedEnergy(0 * net_wh, net_wh, 0 * net_wh, saved_nano=saved_nano.T),
+            own=MicrogridOutcome(tuple(self._slots), tuple(map(tuple, alone_nano.T.tolist()))),
+            paired=paired,
             forecast=NOTHING_COMPARED,
             remarks=(
                 *self._dry.list_warnings(self._members, "bid"),

@@ -14,7 +14,7 @@ from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import Kind, ProposeClearing
-from gridpact.markets.microgrid.bargaining import clearing_key, tariffs_of_window, terms_of_window
+from gridpact.markets.microgrid.bargaining import clearing_key, read_clearing_terms
 from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.operations.duty import Context, Job, OverdueWork, Request, Step, Wake
@@ -94,7 +94,7 @@ def _plan_job(context: Context, start_s: int, due_s: int | None, excluded: int =
     if not bids:
         return None
     rules = cast("BargainRules", market.rules)
-    terms = terms_of_window(rules, tariffs_of_window(view, market, start_s))
+    terms = read_clearing_terms(view, view.genesis, market, start_s)
     what = f"solve the slot of {_format_start(context, start_s)}"
     if excluded:
         what += f" with fewer exclusions than {excluded}"

@@ -54,8 +54,6 @@ class MicrogridReport(MarketReport):
     placed = "bid"
     generation = "renewables"
     member = "microgrid"
-    fee_payer = "buyer and seller both pay it"
-    charged = frozenset({LineKind.PURCHASE, LineKind.SALE})
     bought, sold = "Paid for trade", "Received for trade"
     gains_omit_premiums = True
 
@@ -69,6 +67,22 @@ class MicrogridReport(MarketReport):
         self.together = together(self.sums)
 
     @property
+    def _has_papers_rules(self) -> bool:
+        """Whether the run is settled as in [AEPS22], instead of as a real community."""
+        return self.result.scenario.version == 1
+
+    @property
+    def fee_payer(self) -> str:
+        """Phrase that says which side pays the network fee on traded energy."""
+        return "buyer and seller both pay it" if self._has_papers_rules else "the buyer pays it"
+
+    @property
+    def charged(self) -> frozenset[LineKind]:
+        """Kinds of bill lines whose energy incurs the network fee."""
+        sides = {LineKind.SALE} if self._has_papers_rules else set()
+        return frozenset({LineKind.PURCHASE, *sides})
+
+    @property
     def _cleared_count(self) -> int:
         return sum(not slot.refused for slot in self.outcome.slots)
 
@@ -78,7 +92,7 @@ class MicrogridReport(MarketReport):
         return sum(slot.first_surplus_nano < 0 for slot in self.outcome.slots)
 
     def gains_nano(self) -> dict[str, int]:
-        """Return each microgrid's savings compared with its stand-alone plan."""
+        """Return each microgrid's savings compared with the run without a market."""
         return {name: totals.gain_nano for name, totals in zip(self.names, self.sums, strict=True)}
 
     def bills_text(self) -> str:
@@ -121,12 +135,14 @@ class MicrogridReport(MarketReport):
             f"{counted(len(self.names), 'microgrid')}, {counted(len(self.result.slots), 'slot')} "
             f"{lengths_text(self.result)}. Before each slot, the rest of the day is cleared again "
             "with updated forecasts, and only that slot is executed. Savings are relative to the "
-            "same days without trade, planned from the same forecasts."
+            "same days without trade."
         )
 
     def amounts(self) -> Sequence[tuple[str, str, str]]:
         """Return the key figures: cost, delivery, compensation and cleared slots."""
-        sums, sold_wh = self.together, self.totals.traded_wh
+        sums = self.together
+        sold_wh = sum(slot.state.traded_wh for slot in self.result.slots)
+        delivered_wh = sold_wh - sums.missing_wh
         less = "more" if sums.gain_nano < 0 else "less"
         later = f"{count_text(self._with_loss)} with a loss that pays off in later slots"
         return (
@@ -137,8 +153,8 @@ class MicrogridReport(MarketReport):
             ),
             (
                 "Delivered",
-                percent_text(sums.sold_wh, sold_wh),
-                f"{kwh_text(sums.sold_wh)} of {kwh_text(sold_wh)} kWh sold",
+                percent_text(delivered_wh, sold_wh),
+                f"{kwh_text(delivered_wh)} of {kwh_text(sold_wh)} kWh sold",
             ),
             (
                 "Compensation",
@@ -233,7 +249,7 @@ class MicrogridReport(MarketReport):
         """Return the sections on penalties and storage."""
         drawing = PlotData(self.result, self.outcome, timeline)
         return [
-            self._penalties(drawing),
+            *([self._penalties(drawing)] if self._has_papers_rules else []),
             self._plot_section(
                 "storage",
                 "Storage",
@@ -308,9 +324,14 @@ class MicrogridReport(MarketReport):
                 ("All together", self.together),
             )
         ]
+        payment = (
+            "Transfers pay for the agreed energy, and penalties compensate buyers for any part "
+            "that was not delivered."
+            if self._has_papers_rules
+            else "They include the shared remainder, and transfers pay for all of it."
+        )
         caption = (
-            "Sold and Bought are delivered energy. Transfers pay for the agreed energy, and "
-            "penalties compensate buyers for any part that was not delivered. Cost includes the "
+            f"Sold and Bought are delivered energy. {payment} Cost includes the "
             "grid, the turbine, fees, unmet green demand, transfers and penalties. Gain is the "
             "cost without trade minus this cost."
         )

@@ -48,9 +48,7 @@ def sums_of(outcome: MicrogridOutcome, number: int) -> Sums:
         purchased_wh=sum(slot.received_wh[number] for slot in slots),
         missing_wh=sum(slot.missing_wh[number] for slot in slots),
         penalty_nano=sum(slot.penalty_nano[number] for slot in slots),
-        transfer_nano=sum(
-            slot.agreements[number].transfer_nano for slot in slots if slot.agreements
-        ),
+        transfer_nano=sum(slot.transfer_nano[number] for slot in slots),
         cost_nano=sum(slot.cost_nano[number] for slot in slots),
         alone_cost_nano=sum(costs[number] for costs in outcome.alone_cost_nano),
     )

@@ -1,0 +1,147 @@
+"""Microgrids in the common paired run without a market.
+
+That run plans a battery by the tariff alone. Beside a turbine or a green demand, a microgrid's own
+solver can do better without any trade, which is no gain of the market: 7 % on the day `aeps22`.
+Such a microgrid is therefore compared with the cheaper of the two.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from gridpact.core.errors import GridpactError
+from gridpact.core.model import Forecasting, HomePattern
+from gridpact.core.model.assets import Planning
+from gridpact.core.units import PICO_PER_NANO
+from gridpact.markets.microgrid.agents.costs import compute_net_wh, compute_unbilled_nano
+from gridpact.markets.microgrid.agents.days import Day
+from gridpact.markets.microgrid.settings import NO_STORAGE, in_slot, site_of
+from gridpact.markets.microgrid.settlement import NO_AGREEMENT, charged_wh
+from gridpact.simulation.runner.baseline import simulate_baseline
+from gridpact.simulation.runner.grid_charges import split_registers
+from gridpact.simulation.runner.population import Population
+
+if TYPE_CHECKING:
+    from gridpact.core.model import Member, Turbine
+    from gridpact.core.quantize import IntArray
+    from gridpact.markets.microgrid.agents.days import Data
+    from gridpact.simulation.runner.market_agents import PairedEnergy
+
+
+class _Dispatch(NamedTuple):
+    """Energy without trade, by microgrid and slot."""
+
+    net_wh: IntArray
+    """Positive for export; it includes the turbine."""
+    turbine_wh: IntArray
+
+
+def simulate_paired_run(data: Data, unbilled_nano: IntArray) -> tuple[PairedEnergy, IntArray]:
+    """Return the run without a market, and its costs by microgrid and slot.
+
+    Args:
+        unbilled_nano: the costs of fuel and unmet green demand with the market, in that shape.
+    """
+    members = data.scenario.members
+    scenario = replace(
+        data.scenario,
+        members=tuple(replace(member, home=_build_home(member)) for member in members),
+        # Bids use nearly exact forecasts. With worse ones here, the market would get the credit.
+        forecasting=Forecasting.CERTAIN,
+        grid_charges=None,
+        import_limits=(),
+    )
+    population = Population(scenario, data.profiles, data.prices, has_market=False)
+    paired = simulate_baseline(scenario, data.profiles, data.prices, population, reruns_all=True)
+    alone = _run_turbines(data, paired.net_without_market_wh)
+    if rows := [row for row, member in enumerate(members) if _needs_solver(member)]:
+        solved = _solve_alone(data)
+        saved_nano = (_price(data, alone)[0] - _price(data, solved)[0]).sum(axis=1)
+        # The storage of a window file is no home's battery, so only the solver runs it.
+        rows = [row for row in rows if saved_nano[row] > 0 or site_of(members[row]).storage]
+        alone.net_wh[rows] = solved.net_wh[rows]
+        alone.turbine_wh[rows] = solved.turbine_wh[rows]
+    costs_nano, unbilled_alone_nano = _price(data, alone)
+    paired = paired._replace(
+        net_without_market_wh=alone.net_wh,
+        homes_without_market=(),  # The run with the market has no table of homes to compare with.
+        saved_nano=unbilled_alone_nano - unbilled_nano,
+    )
+    return paired, costs_nano
+
+
+def _build_home(member: Member) -> HomePattern | None:
+    """Return a home that runs a member's battery at least cost, without what a bid ignores."""
+    if member.home is None or member.home.battery is None:
+        return None
+    battery = replace(member.home.battery, self_discharge_ppm_per_hour=0, wear_micro_per_kwh=0)
+    return HomePattern(
+        planning=Planning.LOCAL_MARKET, battery=battery, peak_premium_micro_per_kwh=0
+    )
+
+
+def _needs_solver(member: Member) -> bool:
+    site = site_of(member)
+    has_own_costs = site.turbine.energy_max_wh or site.shortage_micro_per_kwh
+    return bool(site.storage or (member.home and has_own_costs))
+
+
+def _run_turbines(data: Data, net_wh: IntArray) -> _Dispatch:
+    """Let each turbine cover its microgrid's import, as far as it is cheaper than the grid."""
+    turbine_wh = np.zeros_like(net_wh)
+    for row, index in np.argwhere(net_wh < 0).tolist():
+        lengths_s = data.profiles.slots[index].length_s, data.scenario.slot_length_s
+        turbine, _ = in_slot(site_of(data.scenario.members[row]).turbine, NO_STORAGE, *lengths_s)
+        output_wh = _compute_economic_output_wh(turbine, data.prices[index].retail_micro_per_kwh)
+        turbine_wh[row, index] = min(output_wh, -net_wh[row, index])
+    return _Dispatch(net_wh + turbine_wh, turbine_wh)
+
+
+def _compute_economic_output_wh(turbine: Turbine, retail_micro_per_kwh: int) -> int:
+    """Return the energy up to which a turbine's marginal cost is below the retail price."""
+    margin_pico = PICO_PER_NANO * (retail_micro_per_kwh - turbine.linear_micro_per_kwh)
+    if margin_pico <= 0:
+        return 0
+    if not turbine.quadratic_pico_per_wh2:
+        return turbine.energy_max_wh
+    return min(turbine.energy_max_wh, margin_pico // (2 * turbine.quadratic_pico_per_wh2))
+
+
+def _solve_alone(data: Data) -> _Dispatch:
+    """Run the market's rolling plans without trade."""
+    from gridpact.markets.microgrid.solver.proposal import plan_alone
+
+    alone = _Dispatch(*np.zeros((2, len(data.scenario.members), len(data.prices)), np.int64))
+    content_uwh: list[int] | None = None
+    for number in range(len(data.profiles.days)):
+        day = Day(data, number, content_uwh)
+        for index in range(day.first, day.end):
+            try:
+                plans = plan_alone(data.terms(index, day.end), day.bids(index))
+            except GridpactError:  # As in a slot without a clearing, the storage stays idle.
+                plans = [NO_AGREEMENT] * len(day.truth)
+            for row, gross in enumerate(day.read_meters(index)):
+                plan = plans[row] if day.is_member[row] else NO_AGREEMENT
+                day.sites.follow(row, plan, charged_wh(plan, gross.generated_wh))
+                alone.net_wh[row, index] = compute_net_wh(plan, gross)
+                alone.turbine_wh[row, index] = plan.turbine_wh
+        content_uwh = day.sites.content_uwh
+    return alone
+
+
+def _price(data: Data, alone: _Dispatch) -> tuple[IntArray, IntArray]:
+    """Return all costs, and the part that is on no bill, by microgrid and slot."""
+    terms = data.terms(0, len(data.prices))
+    unbilled_nano = np.zeros_like(alone.net_wh)
+    for row, truth in enumerate(data.truth(0, len(data.prices))):
+        green_wh = np.maximum(0, alone.net_wh[row] - alone.turbine_wh[row] + truth.load_wh).tolist()
+        for index, turbine_wh in enumerate(alone.turbine_wh[row].tolist()):
+            unbilled_nano[row, index] = compute_unbilled_nano(
+                truth, index, green_wh[index], turbine_wh
+            )
+    import_wh, export_wh = split_registers(data.scenario, data.profiles, alone.net_wh)
+    billed_nano = import_wh * terms.retail_micro_per_kwh - export_wh * terms.feed_in_micro_per_kwh
+    return billed_nano + unbilled_nano, unbilled_nano
