@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 from msgspec.structs import replace
-from tests.support.bargain_harness import bid_of, certified
+from tests.support.bargain_harness import bid_of, certify_real
 from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET
 from tests.support.real_market import NEXT_PERIOD, RealBench
@@ -139,7 +139,7 @@ def bargain(seed):
         bids[name] = bid_of([0], [0], [wh]) if name in SELLERS else bid_of([wh], [wh], [0])
         bench.accept(bench.microgrid(name, bids[name]))
     bench.advance(Phase.CLOSED)
-    bench.accept(bench.clearing(certified(bids)))
+    bench.accept(bench.clearing(certify_real(bids)))
     return bench
 
 

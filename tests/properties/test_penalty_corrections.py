@@ -5,7 +5,7 @@ from random import Random
 from typing import NamedTuple
 
 from msgspec.structs import replace
-from tests.support.bargain_harness import bid_of, certified
+from tests.support.bargain_harness import bid_of, certify_real
 from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.ledger_harness import DAY, MARKET, SLOT
 from tests.support.real_market import FEE, FEED_IN, NEXT_PERIOD, RETAIL, RealBench
@@ -136,7 +136,7 @@ def bargain(rng):
         bids[name] = bid_of([0], [0], [2 * wh]) if name in SELLERS else bid_of([wh], [wh], [0])
         bench.accept(bench.microgrid(name, bids[name]))
     bench.advance(Phase.CLOSED)
-    bench.accept(bench.clearing(certified(bids)))
+    bench.accept(bench.clearing(certify_real(bids)))
     bench.advance(Phase.CLEARED)
     for buyer, agreed in agreements_of(bench.view, MARKET, SLOT).items():
         for flow in agreed.purchases:

@@ -153,6 +153,13 @@ def certified(
     return propose(terms, ordered, weights or [1] * len(ordered)).certificate
 
 
+def certify_real(bids: Mapping[str, MicrogridBid]) -> Certificate:
+    """Return the certificate for a real market, which plans with half the fee for each side."""
+    terms = terms_of(len(next(iter(bids.values())).load_wh))
+    half = terms.fee_per_side_micro_per_kwh // 2
+    return certified(bids, msgspec.structs.replace(terms, fee_per_side_micro_per_kwh=half))
+
+
 @dataclass
 class Proof:
     """The plans and duals of a certificate, as mutable arrays."""

@@ -74,9 +74,12 @@ class CommonHome:
     """Whether the keys of the [battery] table are valid."""
 
 
-def read_common_home(top: TableReader, agents: TableReader, run: RunDays) -> CommonHome:
+def read_common_home(
+    top: TableReader, agents: TableReader, run: RunDays, version: int
+) -> CommonHome:
     """Read the planning keys of [agents] and [battery], recording problems in the readers."""
-    planning = agents.choice("planning", PLANNINGS, default="self_consumption")
+    default = "local_market" if version > 1 else "self_consumption"
+    planning = agents.choice("planning", PLANNINGS, default=default)
     premium = agents.integer(PEAK_PREMIUM, 0, QUANTITY_MAX, default=PEAK_PREMIUM_MICRO_PER_KWH)
     table = top.table("battery")
     if not top.has("battery") or top.faulty("battery"):

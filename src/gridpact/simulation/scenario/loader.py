@@ -213,7 +213,7 @@ def _read(
     own_seed = top.integer("seed", 0, INT64_MAX, default=1)
     seed = own_seed if seed is None else seed
     members, forecasting = read_members(
-        top, offered, run, lambda row: settings.member(row, slot_length_s), seed
+        top, offered, run, lambda row: settings.member(row, slot_length_s), seed, version
     )
     scenario = Scenario(
         version=version,

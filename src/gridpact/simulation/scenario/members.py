@@ -26,7 +26,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.certificate_schemes import RENEWABLE
 from gridpact.core.plugins import list_plugins
-from gridpact.core.units import INT64_MAX
+from gridpact.core.units import INT64_MAX, SECONDS_PER_HOUR
 from gridpact.energy.metering.import_warnings import OTHER
 from gridpact.energy.metering.series import series_problem
 from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
@@ -112,6 +112,7 @@ def read_members(
     run: RunDays,
     settings: Callable[[TableReader], object],
     seed: int = 1,
+    version: int = 1,
 ) -> tuple[tuple[Member, ...], Forecasting]:
     """Read all members and their forecasting method, recording problems in the reader.
 
@@ -125,14 +126,16 @@ def read_members(
     if offered.of_grid is False or is_generated:
         # Real members are billed after metering, and a car would soon use up the deposit.
         default_account = replace(default_account, mode=AccountMode.POSTPAID)
-    home = read_common_home(top, agents, run)
+    home = read_common_home(top, agents, run, version)
     common = _Common(
         _read_account(accounts, default_account),
         _read_agent(agents, DEFAULT_AGENT),
         home,
         read_wish(agents),
     )
-    forecasting = agents.choice("forecast", FORECASTS, default="seasonal_naive")
+    backtests = version > 1 and SECONDS_PER_HOUR % run.slots.length_s == 0
+    default_forecast = "backtested" if backtests else "seasonal_naive"
+    forecasting = agents.choice("forecast", FORECASTS, default=default_forecast)
     accounts.finish()
     agents.finish()
     rows = top.tables("participant")

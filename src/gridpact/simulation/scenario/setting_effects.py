@@ -264,7 +264,7 @@ SETTINGS = (
     ),
     _Row(
         "certificates.submetered",
-        lambda s: s.certificates and not s.certificates.submetered,
+        lambda s: s.version == 1 and s.certificates and not s.certificates.submetered,
         (_needs(Feature.NET_METERS),),
     ),
     _Row(
@@ -279,7 +279,10 @@ SETTINGS = (
     ),
     _Row(
         "agents.forecast",
-        lambda s: s.forecasting in {Forecasting.LEARNED, Forecasting.BACKTESTED},
+        lambda s: (
+            s.forecasting is Forecasting.LEARNED
+            or (s.version == 1 and s.forecasting is Forecasting.BACKTESTED)
+        ),
         (_FORECASTS,),
     ),
     _Row(
@@ -334,7 +337,7 @@ SETTINGS = (
     ),
     _Row(
         "agents.planning",
-        _any_home(lambda home: home.planning is Planning.LOCAL_MARKET),
+        lambda s: s.version == 1 and _any_home(lambda h: h.planning is Planning.LOCAL_MARKET)(s),
         (_needs(Feature.LOCAL_PRICES),),
         " uses only the tariff: ",
     ),

@@ -509,7 +509,7 @@ def test_blocks_share_the_remainder_even_if_its_line_equals_that_of_the_trade():
 
 def test_microgrids_are_settled_by_the_meters_at_their_connections():
     bids = bids_of()
-    bench = RealBench(*bids, market=Market(MARKET, LENGTH_S, "microgrid", RULES))
+    bench = RealBench(*bids, market=Market(MARKET, LENGTH_S, "microgrid", RULES), rules=8)
     bench.accept(*(bench.microgrid(name, bid) for name, bid in bids.items()))
     bench.advance(Phase.CLOSED)
     bench.accept(bench.clearing(certified(bids)))

@@ -13,7 +13,7 @@ from tests.properties.test_paired_corrections import (
     sum_energy_nano,
 )
 from tests.support import real_market
-from tests.support.bargain_harness import bid_of, bids_of, certified
+from tests.support.bargain_harness import bid_of, bids_of, certify_real
 from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, OPERATOR, Bench
 from tests.support.real_market import NEXT_PERIOD, RealBench, slot_start
@@ -141,7 +141,7 @@ def test_an_idle_bidder_keeps_its_account_while_its_share_of_the_gain_can_change
     bench = OpenBench(*bids, market=replace(MICROGRID, scores=None, deviations=None))
     bench.accept(*(bench.microgrid(name, bid) for name, bid in bids.items()))
     bench.advance(Phase.CLOSED)
-    bench.accept(bench.clearing(certified(bids)))
+    bench.accept(bench.clearing(certify_real(bids)))
     bench.deliver({"sun": [4_000], "ann": [-3_000], "bob": [-1_000]})
     assert close(bench, "pia") == Verdict.ACCOUNT_IN_USE
     assert bench.bill_day() == OK

@@ -55,10 +55,12 @@ def sign_contracts(slots=1, rules=None, market=BILATERAL):
 def agree(market=MICROGRID, **more_bids):
     """Sun sells 3 kWh to Ann at 0.22 and one to Bob at 0.04; their compensation is 0.36."""
     bids = bids_of() | more_bids
-    bench = RealBench(*bids, market=market)
+    bench = RealBench(*bids, market=market, rules=8)
     bench.accept(*(bench.microgrid(name, bid) for name, bid in bids.items()))
     bench.advance(Phase.CLOSED)
     bench.accept(bench.clearing(certified(bids)))
+    # The harness's bargain has the fee on both sides. It is settled under the newest rules.
+    assert bench.apply(Kind.RAISE_RULES, RaiseRules(9, 0)) == Verdict.ACCEPTED
     return bench
 
 

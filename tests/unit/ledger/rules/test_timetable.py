@@ -45,7 +45,7 @@ ORDERS = {
 IN_WINDOW = {
     "requests": lambda bench: supply(bench, "sun", 1_000, PRICE),
     "blocks": lambda bench: blocks.proposal(bench, 0),
-    "microgrid": lambda bench: bench.clearing(bargain.certified(bargain.bids_of(4))),
+    "microgrid": lambda bench: bench.clearing(bargain.certify_real(bargain.bids_of(4))),
 }
 
 

@@ -168,6 +168,7 @@ def run_of_many(*, gains_nano: tuple[int, ...], penalties_nano: tuple[int, ...])
         content_uwh=(0, *[10**9] * 3, *nothing)[:count],
         cost_nano=tuple(-gain for gain in gains_nano),
         penalty_nano=penalties_nano,
+        transfer_nano=(0,) * len(penalties_nano),
         missing_wh=penalties_nano,
     )
     result = run_of(busy, names=tuple(f"m{i}" for i in range(count)))
