@@ -34,6 +34,8 @@ SCHEMA = json.loads(
 OWN_NAMES = ("market.shares.", "market.participation_percent.", "market.priority.")
 """Tables whose keys are participants."""
 APPLIED_LATER = {
+    "agents.forecast": "backtested",
+    "agents.planning": "local_market",
     "agents.shade_max_percent": DEFAULT_SHADE_PERCENT,
     "battery.charge_permille": DEFAULT_PERMILLE,
     "battery.discharge_permille": DEFAULT_PERMILLE,
