@@ -24,7 +24,15 @@ input_number:
   export_limit: {min: 0, max: 30, step: 0.001, initial: 30}
   surplus: {min: -30, max: 30, step: 0.001, initial: 0}
   stored: {min: -1, max: 100, step: 0.001, initial: -1}
+  heat_pump: {min: 0, max: 10, step: 0.001, initial: 0}
+input_boolean:
+  boost: {initial: false}
 template:
+  - switch:
+      - name: Heat pump boost
+        state: "{{ is_state('input_boolean.boost', 'on') }}"
+        turn_on: [{action: input_boolean.turn_on, data: {entity_id: input_boolean.boost}}]
+        turn_off: [{action: input_boolean.turn_off, data: {entity_id: input_boolean.boost}}]
   - number:
       - name: Battery power
         state: "{{ states('input_number.battery_power') }}"
@@ -47,13 +55,14 @@ template:
         state: "{{ states('input_number.stored') }}"
         availability: "{{ states('input_number.stored') | float(-1) >= 0 }}"
         unit_of_measurement: "%"
+      - {name: Heat pump power, state: "{{ states('input_number.heat_pump') }}"}
       - {name: Home surplus, state: "{{ states('input_number.surplus') }}"}
       - {name: Power photovoltaics, state: "5500", unit_of_measurement: W}
       - {name: Power load no var loads, state: "1000", unit_of_measurement: W}
 recorder: {commit_interval: 0}
 history:
 """
-"""The entities that an inverter's integration would provide, and the history that EMHASS reads."""
+"""The entities that the devices' integrations would provide, and the history that EMHASS reads."""
 
 
 def read_recipe(name):
@@ -98,6 +107,10 @@ class HomeAssistant:
 
     def call(self, action, **data):
         self.http.post(f"/api/services/{action.replace('.', '/')}", json=data).raise_for_status()
+
+    def run_automation(self, name):
+        """Run an automation to its end, so that a test can check that it changes nothing."""
+        self.call("automation.trigger", entity_id=f"automation.gridpact_{name}")
 
     def set_surplus(self, power_kw):
         self.call("input_number.set_value", entity_id="input_number.surplus", value=power_kw)

@@ -5,15 +5,17 @@ The market's clock is stepped, and the server is stopped while it moves.
 
 import re
 from contextlib import ExitStack, contextmanager
+from datetime import datetime, timedelta
 
 import numpy as np
 import pytest
 from tests.home.programs import run_emhass, run_home_assistant
 from tests.services.test_meter import broker  # noqa: F401 - a fixture
 from tests.services.test_trading_meter import is_serving, start
-from tests.support import weak_feeder
+from tests.support import spare_street, weak_feeder
 from tests.support.battery_street import found_sunny_street
 from tests.support.clock import use_system_clock
+from tests.support.community_folder import new_office
 from tests.support.home_battery import (
     CAPACITY_KWH,
     EFFICIENCY,
@@ -129,7 +131,7 @@ def check_controller(home, mode, battery_wh, net_wh):
     for surplus_wh in (-100, 6000, -4000, 500, 20_000):
         home.set_surplus(surplus_wh / 1000)
         wanted_wh = compute_setpoints_wh(*np.array([mode, battery_wh, net_wh, surplus_wh]))
-        home.wait_for(BATTERY, min(10, wanted_wh / 1000))
+        home.wait_for(BATTERY, pytest.approx(min(10, wanted_wh / 1000), abs=0.2))
 
 
 @pytest.mark.parametrize("link", ["mqtt", "http"])
@@ -161,6 +163,48 @@ def test_a_battery_holds_and_charges_like_the_controller(tmp_path):
             state = {"state": mode.name.lower(), "attributes": attributes}
             home.http.post(f"/api/states/{MODE}", json=state).raise_for_status()
             check_controller(home, mode, battery_wh, -1000)
+
+
+def test_a_battery_gets_only_noticeable_changes(tmp_path):
+    with run_home_assistant(tmp_path / "ha", ["plan"]) as home:
+        for surplus_kw, battery_kw in ((1, 1), (1.15, 1), (1.25, 1.25), (0.1, 0.1), (0, 0)):
+            home.set_surplus(surplus_kw)
+            home.wait_for("sensor.home_surplus", surplus_kw)
+            home.run_automation("follow_the_plan")
+            home.wait_for(BATTERY, battery_kw)
+
+
+@pytest.mark.parametrize("link", ["mqtt", "http"])
+def test_a_heat_pump_follows_the_spare_power(tmp_path, broker, port, link):  # noqa: F811
+    boost = "switch.heat_pump_boost"
+    spare = "sensor.gridpact_meter_spare_power"
+    folder = new_office(tmp_path, spare_street.TABLE).folder
+    # A sharing community has the system's time, so all hours are equal.
+    first = datetime.now(spare_street.ZONE).date() - timedelta(4)
+    spare_street.import_days(folder, first, 3, [spare_street.NOON_WH] * 24)
+    with browse(folder) as client:
+        client.post("/me/schedule", data={"spare_power": "on"})
+    secrets = create_secrets(folder, "m1", port)
+    recipes = [link, "spare", "heat_pump"]
+    with ExitStack() as programs:
+        if link == "mqtt":
+            programs.enter_context(run_meter(set_up_meter(folder, "m1", port, broker)))
+        programs.enter_context(serve(folder, port))
+        with run_home_assistant(tmp_path / "ha", recipes, broker=broker, secrets=secrets) as home:
+            home.wait_for(spare, 5.5)
+            # A battery that is not known to be empty would supply the heat pump.
+            for percent, state in ((5, "on"), (60, "off"), (5, "on"), (-1, "off"), (5, "on")):
+                home.set_charge(percent)
+                home.wait_for(boost, state)
+            home.set_surplus(-4)
+            home.wait_for(boost, "off")
+            home.call("input_number.set_value", entity_id="input_number.heat_pump", value=2)
+            home.wait_for(boost, "on")
+            programs.close()
+            home.call("homeassistant.update_entity", entity_id=spare)
+            home.wait_for(boost, "off")
+            home.set_surplus(1)
+            home.wait_for(boost, "on")
 
 
 def test_emhass_stores_the_surplus_that_exceeds_the_export_limit(tmp_path, broker, port):  # noqa: F811

@@ -14,6 +14,8 @@ from gridpact.operations.agents.dispatch import Action
 
 OUTLOOK_PATH = "/api/device/outlook"
 BATTERY_PATH = "/api/device/battery"
+SPARE_AGE_MAX_S = 3600
+"""Age after which spare power is stale, because new takers or grid limits may have lowered it."""
 Time = Annotated[datetime, Meta(tz=True)]
 ModeName = Literal["follow", "hold", "charge", "discharge"]
 
@@ -23,6 +25,11 @@ class Interval(msgspec.Struct, frozen=True):
 
     start: Time
     end: Time
+
+    def includes(self, at_s: float) -> bool:
+        """Return whether a time, given in Unix seconds, lies within the span."""
+        # Local times compare wrongly in the hour that is repeated when daylight saving time ends.
+        return self.start.timestamp() <= at_s < self.end.timestamp()
 
 
 IntervalType = TypeVar("IntervalType", bound=Interval)
@@ -56,6 +63,13 @@ class GridLimit(Interval, frozen=True):
 
     direction: Literal["import", "export"]
     power_kw: float
+
+
+class SparePower(Interval, frozen=True):
+    """The import in one slot that neighbours are expected to cover."""
+
+    power_kw: float
+    """Power that the whole home can draw beyond its own generation, within its grid limit."""
 
 
 class HourPrices(Interval, frozen=True):
@@ -97,6 +111,8 @@ class Setpoints(msgspec.Struct, frozen=True):
     """As in `battery_plan`, like the next two; `follow` without a current plan."""
     planned_battery_kw: float
     planned_export_kw: float
+    spare_power_kw: float = 0.0
+    """As in `spare_power`; 0 without a current value."""
 
 
 class Outlook(msgspec.Struct, frozen=True):
@@ -115,6 +131,8 @@ class Outlook(msgspec.Struct, frozen=True):
     """The report from which the agent's next bid starts; null without one in the last hour."""
     battery_plan: list[PlanEntry] | None = None
     """The next 24 hours; empty without a current plan, and null unless the battery plans."""
+    spare_power: list[SparePower] | None = None
+    """The next 24 hours; empty with too few readings, and null unless the member asks for it."""
 
     def find_setpoints(self, at_s: float) -> Setpoints:
         """Return the values that hold at a time, given in Unix seconds."""
@@ -125,6 +143,8 @@ class Outlook(msgspec.Struct, frozen=True):
         charge = self.state_of_charge
         is_current = charge is not None and at_s - charge.time.timestamp() <= REPORT_AGE_MAX_S
         planned = next(iter(_select(self.battery_plan, at_s)), None) if is_current else None
+        is_recent = at_s - self.time.timestamp() <= SPARE_AGE_MAX_S
+        spare = next(iter(_select(self.spare_power, at_s)), None) if is_recent else None
 
         def sum_kw(action: Action) -> float:
             return sum((entry.power_kw for entry in entries if entry.action == action), 0.0)
@@ -141,11 +161,9 @@ class Outlook(msgspec.Struct, frozen=True):
             battery_mode=planned.mode if planned else "follow",
             planned_battery_kw=planned.battery_kw if planned else 0.0,
             planned_export_kw=planned.export_kw if planned else 0.0,
+            spare_power_kw=spare.power_kw if spare else 0.0,
         )
 
 
 def _select(intervals: Sequence[IntervalType] | None, at_s: float) -> list[IntervalType]:
-    # Local times compare wrongly in the hour that is repeated when daylight saving time ends.
-    return [
-        item for item in intervals or () if item.start.timestamp() <= at_s < item.end.timestamp()
-    ]
+    return [item for item in intervals or () if item.includes(at_s)]

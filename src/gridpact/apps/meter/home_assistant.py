@@ -76,6 +76,8 @@ def build_discovery(
         entities |= _PRICES | {"time": ("sensor", "Outlook", _describe_outlook(state_topic))}
         entities |= {} if outlook.schedule is None else _SCHEDULE
         entities |= {} if outlook.limits is None else _LIMITS
+        if outlook.spare_power is not None:
+            entities["spare_power_kw"] = "sensor", "Spare power", _SETPOINT
         if outlook.battery_plan is not None:
             entities["battery_mode"] = "sensor", "Battery mode", _describe_mode(state_topic)
     device = {

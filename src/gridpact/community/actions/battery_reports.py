@@ -9,7 +9,7 @@ from __future__ import annotations
 from datetime import datetime
 from pathlib import Path
 
-from gridpact.community.membership.battery_plans import has_planned_battery
+from gridpact.community.membership.battery_plans import find_planned_battery
 from gridpact.community.membership.battery_reports import (
     expire_battery_reports,
     extend_battery_history,
@@ -26,20 +26,22 @@ def report_battery(folder: Path, view: LedgerView, member: str, percent: float, 
     """Store a member's state of charge, from which its next bid or plan starts.
 
     Raises:
-        InputError: the value is no percentage, or the member's instructions name no battery.
+        InputError: the value is no percentage, or the member has described no battery.
     """
     if not 0 <= percent <= 100:
         raise InputError([Problem("percent", f"is {percent:g}; give a number from 0 to 100")])
-    if not has_scheduled_battery(view, member):
+    if not has_scheduled_battery(folder, view, member):
         text = (
             "no agent uses a state of charge. In an auction, requests or microgrid, first add the "
-            "battery to your standing instructions"
+            "battery to your standing instructions, and in a sharing community at /me/schedule"
         )
         raise InputError([Problem("battery", text)])
     report, market = BatteryReport(now_s, round(percent * 10)), view.genesis.markets[0]
     # The history comes first, because a new latest report makes other threads plan from it.
-    if has_planned_battery(view, member) and (terms := get_terms(view, market.market, now_s)):
-        slot_start_s = now_s - (now_s - terms.start_s) % market.slot_length_s
+    if find_planned_battery(folder, view, member):
+        terms = get_terms(view, market.market, now_s)
+        origin_s = terms.start_s if terms else 0
+        slot_start_s = now_s - (now_s - origin_s) % market.slot_length_s
         extend_battery_history(folder, member, report, slot_start_s)
     save_battery_report(folder, member, report)
 

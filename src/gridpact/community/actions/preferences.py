@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.membership.directory import find_person, read_people
 from gridpact.community.membership.preferences import (
+    Automation,
     Preferences,
     read_preferences,
     save_preferences,
@@ -31,6 +32,7 @@ class SavePreferences(Action[str, Preferences]):
     invoices_by_email: bool | None = None
     letters_by_email: bool | None = None
     agrees_to_totals: bool | None = None
+    automation: Automation | None = None
     name = "preferences"
     title = Message("A member's choices")
 
@@ -56,6 +58,7 @@ class SavePreferences(Action[str, Preferences]):
             letters_by_email=_choose(new=self.letters_by_email, old=old.letters_by_email),
             totals_consent=consent,
             consent_restore=number,
+            automation=self.automation or old.automation,
         )
         save_preferences(session.office.folder, preview, new)
         return ActionOutcome(new, Message("The choices are saved."))

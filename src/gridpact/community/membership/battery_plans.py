@@ -7,12 +7,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.community.membership.battery_reports import find_current_report, list_battery_reports
+from gridpact.community.membership.preferences import read_preferences
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings.reader import read_settings
 from gridpact.core.errors import InputError
 from gridpact.core.text.times import zone_of
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import schedule_key
+from gridpact.markets.sharing.rules import SharingRules, has_supply_contracts
+from gridpact.operations.agents.battery import HomeBattery
 from gridpact.operations.agents.contract import find_instructions
 from gridpact.operations.agents.instructions import HomeInstructions
 from gridpact.operations.duty import Context
@@ -25,10 +28,18 @@ _LATEST: dict[tuple[Path, str], tuple[object, ModePlan | None]] = {}
 """Each member's last plan with its inputs, because a home asks for it every minute."""
 
 
-def has_planned_battery(view: LedgerView, member: str) -> bool:
-    """Return whether a member has chosen that its battery plans for the market."""
+def shares_at_common_prices(view: LedgerView) -> bool:
+    """Return whether a community shares by a key, and has neither orders nor contracts."""
+    market = view.genesis.markets[0]
+    return isinstance(market.rules, SharingRules) and not has_supply_contracts(market)
+
+
+def find_planned_battery(folder: Path, view: LedgerView, member: str) -> HomeBattery | None:
+    """Return a member's battery, if the member has chosen that it plans."""
+    if shares_at_common_prices(view):
+        return read_preferences(folder, member).automation.battery
     given = find_instructions(view, member)
-    return isinstance(given, HomeInstructions) and given.battery is not None
+    return given.battery if isinstance(given, HomeInstructions) else None
 
 
 def find_mode_plan(folder: Path, view: LedgerView, member: str, now_s: int) -> ModePlan | None:

@@ -9,6 +9,7 @@ import msgspec
 
 from gridpact.community.membership.side_tables import SELF_SERVICE_FILE, SideTable
 from gridpact.community.restore import Restore
+from gridpact.operations.agents.battery import HomeBattery
 
 _TABLE = SideTable(
     SELF_SERVICE_FILE,
@@ -22,6 +23,15 @@ _TABLE = SideTable(
 )
 
 
+class Automation(msgspec.Struct, frozen=True):
+    """The additional values that a member wants for its home automation."""
+
+    spare_power: bool = False
+    """Whether the member takes a part of the expected surplus."""
+    battery: HomeBattery | None = None
+    """A battery that plans in a sharing community. In a market, the standing instructions count."""
+
+
 class Preferences(msgspec.Struct, frozen=True, omit_defaults=True):
     """A member's choices."""
 
@@ -33,6 +43,7 @@ class Preferences(msgspec.Struct, frozen=True, omit_defaults=True):
     """When the member agreed to totals over fewer than five members; None without consent."""
     consent_restore: int = 0
     """Number of the folder's latest restore at the time of that consent."""
+    automation: Automation = Automation()
 
     def get_valid_consent(self, restore: Restore) -> datetime | None:
         """Return the time of the consent, unless a restore since then may have lost its end."""

@@ -1,11 +1,15 @@
-"""Whether the market schedules a member's battery, or the battery plans for the market."""
+"""Whether the market schedules a member's battery, or the battery plans for itself."""
 
 from __future__ import annotations
 
+from pathlib import Path
+
+from gridpact.community.membership.battery_plans import find_planned_battery
 from gridpact.operations.agents.contract import find_instructions
 from gridpact.operations.view import LedgerView
 
 
-def has_scheduled_battery(view: LedgerView, member: str) -> bool:
-    """Return whether a member's standing instructions offer a battery to the market."""
-    return getattr(find_instructions(view, member), "battery", None) is not None
+def has_scheduled_battery(folder: Path, view: LedgerView, member: str) -> bool:
+    """Return whether a member has a battery whose state of charge a bid or a plan uses."""
+    is_offered = getattr(find_instructions(view, member), "battery", None) is not None
+    return is_offered or find_planned_battery(folder, view, member) is not None

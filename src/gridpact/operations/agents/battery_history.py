@@ -29,7 +29,7 @@ class PastSlot(NamedTuple):
     demand_wh: int
     """Import of all other members; `supply_wh` is their export."""
     supply_wh: int
-    price_permille: int
+    price_permille: int = PERMILLE // 2
     """Position of the local price in the price band, which carries over to other tariffs."""
 
 

@@ -20,7 +20,7 @@ from gridpact.ledger.rules.keys import slot_key, tariff_key
 from gridpact.ledger.rules.order_limits import cap_total_wh
 from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.operations.agents.battery import BatteryReport
+from gridpact.operations.agents.battery import BatteryReport, BatterySize
 from gridpact.operations.agents.battery_history import PastSlot, list_past_days
 from gridpact.operations.agents.cautious_schedule import (
     Cases,
@@ -76,7 +76,7 @@ def plan_battery(
     first_s = context.now_s - (context.now_s - terms.start_s) % length_s
     starts = range(first_s, first_s + HORIZON_S, length_s)
     tariffs = list(_list_tariffs(context, terms, starts))
-    past = _align_days(days, [datetime.fromtimestamp(at_s, zone) for at_s in starts], length_s)
+    past = align_days(days, [datetime.fromtimestamp(at_s, zone) for at_s in starts], length_s)
     surplus_wh, demand_wh, supply_wh, price_permille = np.array(list(past)).T
     lowest, highest = np.array([price_limits(payer, tariff) for tariff in tariffs]).T
     band = np.maximum(0, highest - lowest)
@@ -89,15 +89,22 @@ def plan_battery(
         )
         for at_s, tariff, price in zip(starts, tariffs, prices, strict=True)
     ]
-    battery = given.build_battery()
-    storage = storage_of(battery, length_s)
-    stored_uwh = max(storage.min_uwh, storage.max_uwh * reports[-1].charge_permille // PERMILLE)
     cases = Cases(surplus_wh, demand_wh, supply_wh, purchase_margin, sale_margin)
+    return plan_modes(given, reports[-1], starts, slots, cases)
+
+
+def plan_modes(
+    size: BatterySize, report: BatteryReport, starts: range, slots: list[SlotTerms], cases: Cases
+) -> ModePlan:
+    """Choose a battery's modes in the given slots, starting from a reported state of charge."""
+    battery = size.build_battery()
+    storage = storage_of(battery, starts.step)
+    stored_uwh = max(storage.min_uwh, storage.max_uwh * report.charge_permille // PERMILLE)
     schedule = schedule_cautiously(Situation(storage, stored_uwh, slots, cases))
-    return ModePlan(battery.capacity_wh, length_s, dict(zip(starts, schedule, strict=True)))
+    return ModePlan(battery.capacity_wh, starts.step, dict(zip(starts, schedule, strict=True)))
 
 
-def _align_days(
+def align_days(
     days: Sequence[Sequence[PastSlot]], times: Sequence[datetime], length_s: int
 ) -> Iterator[list[PastSlot]]:
     """Yield each local time's slot in every case. At midnight, a case goes on with the next day."""

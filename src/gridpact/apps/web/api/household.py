@@ -76,7 +76,7 @@ class Charge(msgspec.Struct, forbid_unknown_fields=True):
     """A battery's measured state of charge."""
 
     percent: float
-    """From 0 to 100, of the capacity in the standing instructions."""
+    """From 0 to 100, of the capacity that the member has entered."""
 
 
 @get(PATH, sync_to_thread=True, include_in_schema=True, responses=_UNAUTHORIZED)
@@ -107,8 +107,9 @@ def _require_reporting_token(connection: ASGIConnection[Any, Any, Any, Any], _: 
     site: Site = connection.app.state.site
     if not read_tokens.is_reporting_token(site.accounts, _authenticate(connection)[1]):
         text = (
-            "This token is read-only. Once your battery is in your standing instructions at "
-            "/me/contracts, create a token at /account that may report a state of charge."
+            "This token is read-only. Describe your battery at /me/contracts, or in a sharing "
+            "community at /me/schedule. Then create a token at /account that may report a "
+            "state of charge."
         )
         raise PermissionDeniedException(text)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import date, datetime
 from statistics import fmean
@@ -101,15 +102,35 @@ class ExpectedPrices:
         local, retail, feed_in = (fmean(prices) for prices in zip(*slots, strict=True))
         return HourTariff(round(local * with_vat), round(retail * with_vat), round(feed_in))
 
-    def _get_agreed_price(self, settings: Settings, time: datetime) -> float:
-        """Return a sharing community's mean net price of an hour."""
-        day, market = time.date(), self.view.genesis.markets[0].market
-        membership = self.view.get(membership_key(self.member, market), Membership)
-        own = [
-            price.price_micro_per_kwh
+    def get_sale_price(self, settings: Settings, time: datetime, points: Collection[str]) -> int:
+        """Return the mean net price that a sharing community pays for an hour's shared energy.
+
+        Args:
+            points: the ledger ids of the member's metering points that feed in.
+        """
+        day = time.date()
+        own = [price for point, price in self._list_own_prices(day) if point in points]
+        common = [get_price(table.delivered, day) for table in _list_tables(settings, time)]
+        return round(fmean(own or common))
+
+    def _list_own_prices(self, day: date) -> list[tuple[str, int]]:
+        """Return the member's metering points that have a price of their own, with that price."""
+        membership = self._get_membership()
+        return [
+            (price.point, price.price_micro_per_kwh)
             for price in (membership.prices if membership else ())
             if price.since_s <= midnight_s(day.isoformat()) < price.until_s
         ]
+
+    def _get_membership(self) -> Membership | None:
+        market = self.view.genesis.markets[0].market
+        return self.view.get(membership_key(self.member, market), Membership)
+
+    def _get_agreed_price(self, settings: Settings, time: datetime) -> float:
+        """Return a sharing community's mean net price of an hour."""
+        day = time.date()
+        membership = self._get_membership()
+        own = [price for _, price in self._list_own_prices(day)]
         # With several metering points, the membership does not say which of them consume.
         if own and membership and len({term.meter for term in membership.participations}) == 1:
             return own[0]

@@ -18,6 +18,7 @@ from gridpact.apps.web.data.expected_prices import (
     average_contract_prices,
 )
 from gridpact.community.views.energy.types import Slot
+from gridpact.community.views.energy.visible_days import AGE_DAYS_MAX
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.operations.agents.forecast import predict_from_recent_days
 
@@ -27,8 +28,6 @@ if TYPE_CHECKING:
 HOURS = 24
 DAYS_MIN, DAYS_MAX = 3, 14
 """Minimum and maximum number of days with data on which a forecast is based."""
-AGE_DAYS_MAX = 45
-"""Maximum age of the days used. Readings may arrive monthly, but older ones are out of season."""
 WINDOW_TOLERANCE = 0.15
 """Fraction of the price range by which an hour in the best window may exceed the lowest price."""
 SAVING_MICRO_PER_KWH_MIN = 10_000

@@ -1,4 +1,4 @@
-"""Collect a member's schedule, grid limits and expected prices."""
+"""Collect a member's schedule, grid limits, spare power and expected prices."""
 
 from __future__ import annotations
 
@@ -16,8 +16,10 @@ from gridpact.apps.client.outlook import (
     ScheduleEntry,
     StateOfCharge,
 )
+from gridpact.apps.web.data.battery_plan import find_battery_plan
 from gridpact.apps.web.data.forecast import forecast_prices
-from gridpact.community.membership.battery_plans import find_mode_plan, has_planned_battery
+from gridpact.apps.web.data.spare_power import forecast_spare_power
+from gridpact.community.membership.battery_plans import find_planned_battery
 from gridpact.community.membership.battery_reports import find_current_report
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, W_PER_KW, WH_PER_KWH
@@ -39,9 +41,6 @@ def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: st
             market = view.genesis.markets[0]
             if has_schedule(market.mechanism):
                 schedule = list(_list_entries(view, member, now))
-            if has_planned_battery(view, member):
-                plan = find_mode_plan(folder.path, view, member, now_s)
-                modes = list(_list_modes(plan, now)) if plan else []
             if has_grid_limits(view, market.market):
                 limits = [
                     GridLimit(
@@ -52,6 +51,12 @@ def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: st
                     )
                     for limit in list_limits(view, market.market, member, now_s)
                 ]
+    with folder.read_ledger() as view:
+        battery = find_planned_battery(folder.path, view, member)
+    if battery is not None:
+        plan = find_battery_plan(folder, member, now)
+        modes = list(_list_modes(plan, now)) if plan else []
+    spare = forecast_spare_power(folder, member, now, limits)
     prices = [
         HourPrices(
             localize(hour.start_s),
@@ -66,7 +71,9 @@ def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: st
     ]
     report = find_current_report(folder.path, member, now_s)
     charge = StateOfCharge(localize(report.at_s), report.charge_permille / 10) if report else None
-    return Outlook(now, currency, schedule, limits, prices, charge, modes)
+    return Outlook(
+        now, currency, schedule, limits, prices, charge, modes, spare.slots if spare else None
+    )
 
 
 def _list_entries(view: LedgerView, member: str, now: datetime) -> Iterator[ScheduleEntry]:

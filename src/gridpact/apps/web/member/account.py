@@ -146,9 +146,9 @@ def _render_account(request: WebRequest, form: Form) -> Response[str]:
         person, contact = snapshot.people.get(context.member), snapshot.office.settings.sender.email
         member = None if person is None or person.is_forgotten else person.member
     has_battery = False
-    if context.role is Role.MEMBER and context.folder.node and context.folder.has_market:
+    if context.role is Role.MEMBER and context.folder.simulation is None:
         with context.folder.read_ledger() as view:
-            has_battery = has_scheduled_battery(view, context.member)
+            has_battery = has_scheduled_battery(context.folder.path, view, context.member)
     created_s = read_tokens.read_token_created_s(context.site.accounts, account)
     return render(
         request,

@@ -10,13 +10,13 @@ from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.data.forecast import (
-    AGE_DAYS_MAX,
     ForecastHour,
     forecast,
     list_cheapest_windows,
 )
 from gridpact.apps.web.member.time_axis import TimeAxis
 from gridpact.apps.web.request_context import RequestContext
+from gridpact.community.views.energy.visible_days import AGE_DAYS_MAX
 from gridpact.core.text.formatting import NO_BREAK, get_price_unit
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import MICRO_PER_CENT, money_nano

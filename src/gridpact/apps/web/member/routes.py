@@ -83,6 +83,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
         if folder.has_market:
             handlers += [vote.show_vote, vote.save_vote]
+        handlers.append(schedule.choose_automation)
         handlers.append(show_own_standing)
         handlers.append(investment.show_investment)
     else:
