@@ -53,6 +53,9 @@ class Quoting(IntEnum):
     """Quote a uniformly random price between the seller's and the buyer's limit price."""
     ADAPTIVE = 4
     """Shade the quote by a share that grows when orders trade and shrinks when they do not."""
+    SCARCITY = 5
+    """Quote the price that sharing would give, as a real member's agent does by default. Without an
+    order book or metered settlement, it equals `TRUTHFUL`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -72,6 +72,17 @@ class HomeInstructions(PriceLimits, frozen=True, kw_only=True):
     """A battery that plans for the market. It must report its state of charge."""
 
 
+class BookInstructions(HomeInstructions, frozen=True, kw_only=True):
+    """The instructions for a market with an order book."""
+
+    sell_quote: Cents | None = None
+    """Price to ask in cents per kWh, in place of the default quote. A higher `sell_above` takes
+    precedence."""
+    buy_quote: Cents | None = None
+    """Price to bid in cents per kWh, in place of the default quote. A lower `buy_below` takes
+    precedence."""
+
+
 InstructionsType = TypeVar("InstructionsType", bound=Instructions)
 
 

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.model import FeePayer, PlacedOrder, Side
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.operations.agents.instructions import PriceLimits, convert_cents
+from gridpact.operations.agents.instructions import BookInstructions, PriceLimits, convert_cents
+from gridpact.operations.agents.scarcity import Coverage, quote_by_scarcity
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Container, Iterable, Mapping
 
     from gridpact.core.model import SlotPrices, SlotTariff
 
@@ -47,18 +48,52 @@ class StandingLimits:
         return price if lowest <= price <= highest else None
 
 
+class OrderPrices(NamedTuple):
+    """The quote of an order, and its limit for the second stage of an auction."""
+
+    price_micro_per_kwh: int
+    limit_micro_per_kwh: int
+
+
+def price_order(
+    given: BookInstructions, side: Side, tariff: SlotTariff, payer: FeePayer, coverage: Coverage
+) -> OrderPrices | None:
+    """Return the prices of a real member's order, or None if its limit allows no order."""
+    limit = StandingLimits.from_instructions(given).choose_price(side, tariff, payer)
+    if limit is None:
+        return None
+    is_selling = side == Side.OFFER
+    tighter, looser = (max, min) if is_selling else (min, max)
+    lowest, highest = band = price_limits(payer, tariff)
+    default = tighter(quote_by_scarcity(side, band, coverage), limit)
+    own_cents = given.sell_quote if is_selling else given.buy_quote
+    if own_cents is None:
+        # With a looser limit, one trade of 1 Wh could set the second stage's price for everybody.
+        return OrderPrices(default, default)
+    quote = tighter(min(max(convert_cents(own_cents), lowest), highest), limit)
+    has_limit = (given.sell_above if is_selling else given.buy_below) is not None
+    return OrderPrices(quote, limit if has_limit else looser(quote, default))
+
+
 def quoted_by_limits(
     quotes: Iterable[PlacedOrder],
     limits: Mapping[str, StandingLimits],
     prices: SlotPrices,
     payer: FeePayer,
+    followers: Container[str] = (),
 ) -> list[PlacedOrder]:
-    """Replace the quoted prices of the members that have limits of their own."""
+    """Replace the quoted prices of the simulated members that have limits of their own.
+
+    Args:
+        followers: members whose quotes follow scarcity, and are only tightened by a limit.
+    """
     orders = []
     for quote in quotes:
         member_limits = limits.get(quote.participant_id)
         if member_limits is None:
             orders.append(quote)
         elif (price := member_limits.choose_price(quote.side, prices, payer)) is not None:
+            if quote.participant_id in followers:
+                price = (max if quote.side == Side.OFFER else min)(price, quote.price_micro_per_kwh)
             orders.append(replace(quote, price_micro_per_kwh=price, limit_micro_per_kwh=price))
     return orders

@@ -242,7 +242,7 @@ def quotes(
 def _count_choices(member: Member) -> int:
     """Return the exclusive upper bound of the random part of a member's bid shading."""
     match member.agent.quoting:
-        case Quoting.TRUTHFUL | Quoting.ADAPTIVE:
+        case Quoting.TRUTHFUL | Quoting.ADAPTIVE | Quoting.SCARCITY:
             return 1
         case Quoting.SHADED:
             return member.agent.shade_max_percent * SHADE_STEPS_PER_PERCENT + 1

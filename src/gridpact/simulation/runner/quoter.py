@@ -6,7 +6,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.model import Settlement
+from gridpact.core.model import Quoting, Settlement, Side
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.operations.agents import scarcity
 from gridpact.simulation.agents.quote_strategies import QuoteColumns, QuoteStrategies
 from gridpact.simulation.runner.location_fees import expect_fees_micro_per_kwh
 
@@ -14,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import PlacedOrder, Profiles, Scenario, SlotPrices
+    from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.population import Energies
 
 
@@ -24,19 +28,47 @@ class Quoter:
     """Whether the quotes are never recorded; see `QuoteStrategies.quote`."""
     prices_location_fees = True
     """Whether buyers lower their limits by the fees that they expect."""
+    metered_wh: IntArray
+    """The members' net energy in each traded slot, which the run fills in as it goes."""
 
     def __init__(self, scenario: Scenario, profiles: Profiles) -> None:
         self._scenario, self._profiles = scenario, profiles
         self.strategies = QuoteStrategies(scenario.members, scenario.seed, scenario.fee_payer)
+        is_shared = scenario.settlement is Settlement.METERED
+        self.follows_scarcity = np.array(
+            [is_shared and member.agent.quoting is Quoting.SCARCITY for member in scenario.members]
+        )
+        self._has_followers = bool(self.follows_scarcity.any())
+        self._coverage: dict[int, scarcity.Coverage] = {}
+        """The coverage of the current day, by slot index."""
         if self.prices_location_fees:
             fees = expect_fees_micro_per_kwh(scenario, profiles)
             self.strategies.fees_micro_per_kwh = fees if fees.any() else None
-            self.strategies.shares_unmatched = scenario.settlement is Settlement.METERED
+            self.strategies.shares_unmatched = is_shared
 
     def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes for each member's wanted energy, which is positive for an offer."""
         slot, net_wh = self._profiles.slots[index], np.asarray(wanted_wh, np.int64)
-        return self.strategies.quote(net_wh, prices, slot, only_to_match=self.only_to_match)
+        quotes = self.strategies.quote(net_wh, prices, slot, only_to_match=self.only_to_match)
+        if self._has_followers:
+            bid, offer = self._quote_by_scarcity(index, prices)
+            limits, follows = quotes.limit_micro_per_kwh, self.follows_scarcity[quotes.row]
+            # A fee by location may have lowered a buyer's limit already.
+            quoted = np.where(quotes.energy_wh > 0, offer, np.minimum(limits, bid))
+            np.copyto(quotes.price_micro_per_kwh, quoted, where=follows)
+            np.copyto(limits, quoted, where=follows)
+        return quotes
+
+    def compute_margins(
+        self, index: int, rows: IntArray, wanted_wh: IntArray, prices: SlotPrices
+    ) -> IntArray | int:
+        """Return how far scarcity moves some members' quotes from their ends of the price band."""
+        if not self._has_followers:
+            return 0
+        lowest, highest = price_limits(self._scenario.fee_payer, prices)
+        bid, offer = self._quote_by_scarcity(index, prices)
+        margins = np.where(wanted_wh > 0, offer - max(0, lowest), highest - bid)
+        return np.where(self.follows_scarcity[rows], margins, 0)
 
     def quote(self, index: int, wanted_wh: Sequence[int], prices: SlotPrices) -> list[PlacedOrder]:
         """Return the members' quotes for a slot as a list of orders."""
@@ -45,3 +77,34 @@ class Quoter:
     def learn(self, ordered_wh: Energies, traded_wh: Energies) -> None:
         """Update the bid shading of adaptive members from their ordered and traded energy."""
         self.strategies.learn(ordered_wh, traded_wh)
+
+    def _quote_by_scarcity(self, index: int, prices: SlotPrices) -> list[int]:
+        """Return the default bid and the default offer of a slot."""
+        if index not in self._coverage:
+            first, end = next(day for day in self._profiles.days if index < day[1])
+            starts_s = [slot.start_s for slot in self._profiles.slots[first:end]]
+            past, length_s = self._list_public_sums(first), self._scenario.slot_length_s
+            known = scarcity.estimate_coverage(past, starts_s, length_s)
+            coverages = (known.get(start_s, scarcity.BALANCED) for start_s in starts_s)
+            self._coverage = dict(enumerate(coverages, first))
+        band, coverage = price_limits(self._scenario.fee_payer, prices), self._coverage[index]
+        return [scarcity.quote_by_scarcity(side, band, coverage) for side in (Side.BID, Side.OFFER)]
+
+    def _list_public_sums(self, first: int) -> list[scarcity.PublicSum]:
+        """Return the sums from which a real community would quote for the day from slot `first`."""
+        profiles = self._profiles
+        clock, known = profiles.clock, profiles.history + first
+        ages = clock.start_s[known] // SECONDS_PER_DAY - clock.start_s[:known] // SECONDS_PER_DAY
+        ages -= scarcity.AGE_MIN_DAYS
+        columns = np.flatnonzero((ages >= 0) & (ages < scarcity.PAST_DAYS))
+        # Before the first traded day nobody was metered, and the profiles stand in.
+        earlier, traded = np.split(columns, [np.count_nonzero(columns < profiles.history)])
+        earlier_wh = profiles.pv_wh[:, earlier] - profiles.load_wh[:, earlier]
+        net_wh = np.hstack([earlier_wh, self.metered_wh[:, traded - profiles.history]])
+        export_wh = np.maximum(net_wh, 0).sum(axis=0)
+        import_wh = export_wh - net_wh.sum(axis=0)
+        members = np.minimum((net_wh > 0).sum(axis=0), (net_wh < 0).sum(axis=0))
+        starts_s = profiles.slots[first].start_s - clock.length_s[:known][::-1].cumsum()[::-1]
+        times_s = starts_s[columns], starts_s[columns] + clock.length_s[columns]
+        table = np.column_stack([*times_s, import_wh, export_wh, np.minimum(import_wh, export_wh)])
+        return list(map(scarcity.PublicSum._make, table[members >= scarcity.MEMBERS_MIN].tolist()))

@@ -69,6 +69,7 @@ QUOTINGS: dict[str, Quoting | str] = {
     "shaded": Quoting.SHADED,
     "random": Quoting.RANDOM,
     "adaptive": Quoting.ADAPTIVE,
+    "scarcity": Quoting.SCARCITY,
 }
 QUOTINGS |= list_plugins("quoting", QUOTINGS)
 SHADING = frozenset({Quoting.SHADED, Quoting.ADAPTIVE})
@@ -127,9 +128,10 @@ def read_members(
         # Real members are billed after metering, and a car would soon use up the deposit.
         default_account = replace(default_account, mode=AccountMode.POSTPAID)
     home = read_common_home(top, agents, run, version)
+    quoting = Quoting.SCARCITY if version >= 2 else DEFAULT_AGENT.quoting
     common = _Common(
         _read_account(accounts, default_account),
-        _read_agent(agents, DEFAULT_AGENT),
+        _read_agent(agents, replace(DEFAULT_AGENT, quoting=quoting)),
         home,
         read_wish(agents),
     )

@@ -298,7 +298,7 @@ SETTINGS = (
     ),
     _Row(
         "agents.quoting",
-        _any_agent(lambda agent: agent.quoting is not Quoting.TRUTHFUL),
+        _any_agent(lambda agent: agent.quoting not in {Quoting.TRUTHFUL, Quoting.SCARCITY}),
         (_needs(Feature.QUOTES),),
     ),
     _Row(

@@ -97,6 +97,7 @@ class SlotLoop:
             MemberMeter(row, member.meter_id) for row, member in enumerate(scenario.members)
         ]
         self.metered_wh, self.substitute_wh = self.population.metered_wh, self.population.naive_wh
+        quoter.metered_wh = self.metered_wh
         self._values = MeterValues(scenario, profiles, self)
         self.index = 0
         """Index of the next slot."""

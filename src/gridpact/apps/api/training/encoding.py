@@ -142,10 +142,10 @@ class Observer:
             if band:
                 chances = self._chances[index - first]
                 shades = loop.quoter.strategies.choose_shades(rows, planned_wh, chances, slot)
+                margins = band * shades // BAND_STEPS
+                margins += loop.quoter.compute_margins(index, rows, planned_wh, prices)
                 # A seller shades upwards from the action -1, and a buyer downwards from 1.
-                defaults[0] = (
-                    np.sign(planned_wh) * (2 * (band * shades // BAND_STEPS) - band) / band
-                )
+                defaults[0] = np.sign(planned_wh) * (2 * margins - band) / band
         fields[_FIELD["day_share"]] = (loop.index - first) / (end - first)
         fields[_FIELD["order_max_kw"]] = order_max_wh * kw_per_wh
         fields[_FIELD["last_price"]] = last.price_micro_per_kwh / MICRO_PER_CURRENCY

@@ -76,6 +76,9 @@ class SteeredQuoter(Quoter):
         by_member[quotes.row] = quotes.price_micro_per_kwh
         by_member[decisions.rows] = decisions.price_micro_per_kwh
         by_member.take(quotes.row, out=quotes.price_micro_per_kwh)
+        # A limit that follows scarcity lies inside the band, and a decision may go beyond it.
+        quoted, limits = quotes.price_micro_per_kwh, quotes.limit_micro_per_kwh
+        np.copyto(limits, quoted, where=(quoted < limits) == (quotes.energy_wh > 0))
         return quotes
 
 
@@ -96,6 +99,7 @@ class ReplayAgents(OrderBookAgents):
     ) -> None:
         super().__init__(scenario, profiles, prices, outbox)
         sender = self._orders = _SteeredSender(scenario, profiles, outbox)
+        sender.metered_wh = self._population.metered_wh
         sender.script = self._script = script
 
     async def trade(self, index: int) -> AgreedTrades:

@@ -18,8 +18,9 @@ from gridpact.community.views.energy.day_table import (
     DayTable,
     Rows,
 )
+from gridpact.operations.agents import scarcity
 
-MEMBERS_MIN = 5
+MEMBERS_MIN = scarcity.MEMBERS_MIN
 
 
 def sum_public_rows(table: DayTable) -> Rows:

@@ -40,6 +40,7 @@ class OrderBookAgents(HouseholdAgents):
         super().__init__(scenario, profiles, prices, outbox)
         self._shared = scenario.settlement is Settlement.METERED
         self._orders = OrderSender(scenario, profiles, outbox)
+        self._orders.metered_wh = self._population.metered_wh
         self._strategies = UserStrategies(scenario, profiles, self._population)
         self._orders.reprice = self._strategies.reprice
         self._trades: list[Trade] = []

@@ -70,7 +70,9 @@ class OrderSender(Quoter):
         arrived, payer = self.quote(index, wanted_wh, prices), scenario.fee_payer
         arrived = self.reprice(arrived)
         if self.standing is not None:
-            arrived = quoted_by_limits(arrived, self.standing.at(slot.start_s), prices, payer)
+            limits = self.standing.at(slot.start_s)
+            followers = {name for name in limits if self.follows_scarcity[self._rows[name]]}
+            arrived = quoted_by_limits(arrived, limits, prices, payer, followers)
         closes_s = slot.start_s - slot.length_s + slot.length_s * (gate + 1) // self.gates
         arrived = [quote for quote in arrived if quote.submitted_ms < closes_s * MS_PER_S]
         resting = await self._read_resting_senders(slot.start_s) if gate else set()
