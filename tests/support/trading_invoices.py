@@ -10,7 +10,7 @@ from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, configure
 from tests.support.trading_community import day, day_file, found, run
 
 from gridpact.community.actions.issuance.close import close
-from gridpact.community.agents import office_agents
+from gridpact.community.actions.roster import office_agents
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.payments.ledger_balances import update_ledger_balances

@@ -1,38 +1,28 @@
-"""The agents that the office runs for members whose keys it holds, and their instructions."""
+"""The standing instructions and signatures of the members whose keys the office holds."""
 
 from __future__ import annotations
 
 import base64
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from functools import partial
-from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any
 
-from nacl.exceptions import CryptoError
-
-from gridpact.community.database.pseudonyms import read_pseudonyms
 from gridpact.community.member_types import Person
-from gridpact.community.membership.battery_plans import forecast_planned_wh
-from gridpact.community.membership.battery_reports import read_battery_report
 from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.office import MARKET, OFFICE, Office, is_moving, send_with_shared_keys
-from gridpact.community.witness_rules import find_keyless_witness, seal_witness_key
+from gridpact.community.office import MARKET, Office, send_with_shared_keys
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party, Phase, SlotOrders
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
-from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.keys import metering_key, party_key, position_key
+from gridpact.ledger.rules.keys import party_key, position_key
 from gridpact.ledger.rules.standing_instructions import (
     SetInstructions,
     StoredInstructions,
     instructions_key,
 )
 from gridpact.ledger.rules.suspension import is_suspended
-from gridpact.ledger.rules.terms import only_shares
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind
 from gridpact.node.client.submitter import Author, TransactionRequest
@@ -40,93 +30,19 @@ from gridpact.node.engine.clock import CLOCK_TOLERANCE_S
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.instructions import (
+    BookInstructions,
     PriceLimits,
     decode_instructions,
     encode_instructions,
     list_keys_of_type,
     parse_instructions,
 )
-from gridpact.operations.agents.member import MemberAgent
 from gridpact.operations.agents.quoting import StandingLimits
-from gridpact.operations.duty import Assignment, Context, Request
-from gridpact.operations.planner import Roster
-from gridpact.operations.view import LedgerView
 
 SUSPENDED = Message("The member's key is suspended. The office must replace it or lift that first.")
 
 
-def office_agents(folder: Path, key: SigningKey) -> Roster:
-    """Return the roster of the agents whose members' keys the office holds.
-
-    It also has the office's one duty, which is to give a new witness its key.
-
-    Args:
-        key: the office's key, which unseals the members' keys.
-    """
-    return _OfficeAgents(folder, key)
-
-
-class _OfficeAgents:
-    """Keeps one agent for each member whose key on the ledger is in the office's custody."""
-
-    def __init__(self, folder: Path, key: SigningKey) -> None:
-        self._folder, self._key = folder, key
-        self._public_keys: dict[str, bytes] = {}
-        self._assignments: dict[tuple[str, bytes], Assignment] = {}
-        """The agents, keyed by member and public key, so that they keep their state on reloads."""
-
-    def __call__(self, view: LedgerView) -> Sequence[Assignment]:
-        names = [] if only_shares(view, MARKET) else view.list_names(metering_key(""))
-        suspended = {name for name in view.list_names("suspension/") if is_suspended(view, name)}
-        public_keys = {
-            name: party.public_key
-            for name in names
-            if name not in suspended and (party := view.party(name))
-        }
-        if public_keys != self._public_keys:
-            known = self._assignments
-            self._assignments = {
-                identity: known.get(identity) or self._assign(person, view.genesis.markets[0])
-                for person in read_people(self._folder)
-                if _is_in_custody(person, public_keys.get(person.id))
-                for identity in [(person.id, public_keys[person.id])]
-            }
-            self._public_keys = public_keys
-        agents = list(self._assignments.values())
-        # The first member table and a move bring the key, and must not lose a nonce to this duty.
-        is_due = find_keyless_witness(view) and view.keys("membership/")
-        office = view.party(OFFICE) if is_due and not is_moving(self._folder) else None
-        if office is not None and office.public_key == self._key.public:
-            author, market = Author(OFFICE, self._key.sign), view.genesis.markets[0]
-            agents.append(Assignment("witness's key", author, market, self._share_witness_key))
-        return agents
-
-    def _share_witness_key(self, context: Context) -> Iterator[Request]:
-        secret = read_pseudonyms(self._folder).secret
-        if body := seal_witness_key(find_keyless_witness(context.view), secret):
-            yield Request(Kind.WITNESS_KEY, body, what="give the witness its key")
-
-    def _assign(self, person: Person, market: Market) -> Assignment:
-        name = f"agent of {person.id}"
-        try:
-            author = open_author(person, self._key)
-        except CryptoError:
-            return Assignment(name, Author(person.id, self._key.sign), market, _demand_restart)
-        agent = MemberAgent(
-            author,
-            owns_orders=True,
-            read_battery=partial(read_battery_report, self._folder, person.id),
-            read_planned_wh=partial(forecast_planned_wh, self._folder),
-        )
-        return Assignment(name, author, market, agent)
-
-
-def _demand_restart(_: Context) -> NoReturn:
-    text = "was replaced, so the member's key cannot be opened; restart the node"
-    raise InputError([Problem("the office's key", text)])
-
-
-def _is_in_custody(person: Person, ledger_key: bytes | None) -> bool:
+def is_in_custody(person: Person, ledger_key: bytes | None) -> bool:
     """Return whether the office holds the private half of the member's key on the ledger.
 
     The office never hands out a key that it holds, so an agent runs in only one place.
@@ -181,7 +97,7 @@ def _plan_cancellations(
     # While the agent is paused, any orders are the member's own.
     if not (isinstance(old, PriceLimits) and isinstance(new, PriceLimits) and old.trade):
         return []
-    if new.trade and StandingLimits.from_instructions(old) == StandingLimits.from_instructions(new):
+    if new.trade and _list_prices(old) == _list_prices(new):
         return []
     view, author = office.view, open_author(person, key)
     # A cancellation that misses its gate would be rejected, or wait for a node that is not running.
@@ -195,6 +111,12 @@ def _plan_cancellations(
         if (stored := office.value(position_key("orders", person.id, MARKET, start_s), SlotOrders))
         for order in stored.orders
     ]
+
+
+def _list_prices(given: PriceLimits) -> list[object]:
+    """Return the instructions on which the prices of an order depend."""
+    quotes = [given.sell_quote, given.buy_quote] if isinstance(given, BookInstructions) else []
+    return [StandingLimits.from_instructions(given), *quotes]
 
 
 def _resolve_members(office: Office, person: Person, table: Mapping[str, Any]) -> dict[str, Any]:
@@ -262,4 +184,4 @@ def may_sign_for(office: Office, person: Person) -> bool:
     if is_suspended(office.view, person.id):
         return False
     party = office.value(party_key(person.id), Party)
-    return party is not None and _is_in_custody(person, party.public_key)
+    return party is not None and is_in_custody(person, party.public_key)

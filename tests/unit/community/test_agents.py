@@ -13,7 +13,7 @@ from tests.support.trading_community import TABLE, admit, day, day_file, found, 
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.office_key import replace_key
-from gridpact.community.agents import office_agents
+from gridpact.community.actions.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Side, SlotContracts, SlotOrders, Verdict
 from gridpact.core.model.certificates import DatedPremium, Premiums
@@ -113,18 +113,19 @@ def test_forecast_follows_readings_that_arrive_days_late(folder, tmp_path):
     trade(folder, at(3, 6))
     run("community", "import", folder, day_file(tmp_path, day(1), sun=3.0))
     trade(folder, at(3, 13))
-    assert list_orders(folder, ADA, at(4, 20)) == [(Side.BID, 1000, 280_000)]
+    assert list_orders(folder, ADA, at(4, 20)) == [(Side.BID, 1000, 180_000)]
     assert list_orders(folder, SUN, at(4, 8)) == [(Side.OFFER, 3000, 80_000)]
 
 
 @pytest.mark.parametrize(
     ("member", "change", "prices"),
     [
-        (SUN, "sell_above=12.5", [125_000]),
-        (SUN, "sell_above=2", [80_000]),
+        (SUN, "sell_above=22.5", [225_000]),
+        (SUN, "sell_quote=12.5", [125_000]),
+        (SUN, "sell_above=2", [180_000]),
         (SUN, "sell_above=29", []),
         (SUN, "sell=false", []),
-        (ADA, "buy_below=20", [200_000]),
+        (ADA, "buy_below=15", [150_000]),
         (ADA, "buy_below=7", []),
         (ADA, "trade=false", []),
     ],
@@ -137,16 +138,16 @@ def test_orders_follow_the_instructions(folder, member, change, prices):
 
 def test_a_new_limit_replaces_the_orders_whose_gate_is_open(folder):
     trade(folder, at(1, 10))
-    instruct(folder, ADA, "buy_below=20")
+    instruct(folder, ADA, "buy_below=15")
     assert call("community", "instruct", folder, ADA, "--set", "buy_below=900").code == 2
     trade(folder, at(1, 10) + 60)
     prices = [price for hour in (10, 11) for *_, price in list_orders(folder, ADA, at(1, hour))]
-    assert prices == [280_000, 200_000]
+    assert prices == [180_000, 150_000]
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
 
 
 @pytest.mark.parametrize(
-    ("table", "prices"), [({"buy_below": 20}, [200_000]), ({"trade": False}, [])]
+    ("table", "prices"), [({"buy_below": 15}, [150_000]), ({"trade": False}, [])]
 )
 def test_no_order_outlasts_a_change_that_overtook_it(folder, monkeypatch, table, prices):
     submit, changes = Submitter.submit, [StoredInstructions(json.dumps(table).encode())]
@@ -288,7 +289,34 @@ def test_no_order_outlasts_a_pause_in_which_the_limit_changed(folder):
     trade(folder, at(1, 10))
     instruct(folder, ADA, "trade=false")
     assert list_orders(folder, ADA, at(1, 11)) == []
-    for change in ("buy_below=20", "trade=true"):
+    for change in ("buy_below=15", "trade=true"):
         instruct(folder, ADA, change)
     trade(folder, at(1, 10) + 60)
-    assert [price for *_, price in list_orders(folder, ADA, at(1, 11))] == [200_000]
+    assert [price for *_, price in list_orders(folder, ADA, at(1, 11))] == [150_000]
+
+
+def test_the_term_chooses_the_quotes_from_its_first_day(folder):
+    assert call("community", "terms", folder, "quotes=middle").code == 2
+    run("community", "terms", folder, "quotes=limits")
+    run("community", "terms", folder, "quotes=scarcity", "--from", "2026-11-02")
+    run("community", "terms", folder, "retail=32")
+    instruct(folder, SUN, "sell_above=12")
+    assert trade(folder, at(1, 13)) == []
+    prices = [[list_orders(folder, m, at(n, 14))[0][2] for m in (ADA, SUN)] for n in (1, 2)]
+    assert prices == [[300_000, 120_000], [190_000, 190_000]]
+
+
+def test_only_an_order_book_has_quotes(tmp_path):
+    folder = found(tmp_path, "requests").folder
+    before = count_verdicts(folder)
+    assert call("community", "terms", folder, "quotes=scarcity").code == 2
+    assert call("community", "instruct", folder, SUN, "--set", "sell_quote=12").code == 2
+    assert count_verdicts(folder) == before
+
+
+def test_removing_a_quote_replaces_the_open_orders(folder):
+    instruct(folder, ADA, "buy_quote=20")
+    trade(folder, at(1, -11))
+    instruct(folder, ADA, "buy_quote=")
+    trade(folder, at(1, -10))
+    assert [price for *_, price in list_orders(folder, ADA, at(1, 11))] == [180_000]

@@ -23,7 +23,7 @@ from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.issuance.recovery import Recovery
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.agents import office_agents
+from gridpact.community.actions.roster import office_agents
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
 from gridpact.community.ledger_days import energy_of

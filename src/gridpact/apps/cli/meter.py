@@ -301,7 +301,7 @@ def instruct(
         account = client.fetch_account()
     print_instructions(account.mechanism, account.instructions, as_json=as_json)
     if orders is not None and orders.as_instructions():
-        typer.echo(f"The price limits in {file} take precedence over these.", err=True)
+        typer.echo(f"The prices in {file} take precedence over these.", err=True)
 
 
 @meter.command()

@@ -129,7 +129,13 @@ class MemberClient:
         self._call(partial(_send, kind=Kind.BALLOT, body=CastBallot(), payload=ballot))
 
     def place_order(
-        self, start: datetime, side: SideName, energy_wh: int, price_micro_per_kwh: int
+        self,
+        start: datetime,
+        side: SideName,
+        energy_wh: int,
+        price_micro_per_kwh: int,
+        *,
+        limit_micro_per_kwh: int | None = None,
     ) -> Order:
         """Place an order in an order-book market, and wait until it is on the ledger.
 
@@ -137,7 +143,9 @@ class MemberClient:
             start: start of the slot, with a time zone.
             side: `bid` to buy, or `offer` to sell.
             energy_wh: energy to trade, at least 1 Wh.
-            price_micro_per_kwh: limit price in millionths of the currency; 12 cents are 120_000.
+            price_micro_per_kwh: quote in millionths of the currency; 12 cents are 120_000.
+            limit_micro_per_kwh: worst price that you accept in the second stage of `auction`; by
+                default, the quote.
         """
         check_types(start=(start, datetime), side=(side, str))
         checks = (
@@ -163,10 +171,15 @@ class MemberClient:
         ]:
             raise InputError(problems)
         start_s, price = int(start.timestamp()), price_micro_per_kwh
+        limit = price if limit_micro_per_kwh is None else limit_micro_per_kwh
+        if not _is_quantity(limit, 0) or (limit < price if side == "bid" else limit > price):
+            allowed = f"{price}" if side == "bid" else f"0 to {price}"
+            text = f"{limit!r} is not allowed with this quote; give an integer from {allowed}"
+            raise InputError([Problem("limit_micro_per_kwh", text)])
 
         async def send(server: Server, signer: Signer) -> Order:
             now_ms = int(signer.market.now_s * MS_PER_S)
-            payload = OrderPayload(Side[side.upper()], price, energy_wh, price, now_ms)
+            payload = OrderPayload(Side[side.upper()], price, energy_wh, limit, now_ms)
             body = PlaceOrder(signer.market.market, start_s)
             nonce = await _send(server, signer, Kind.ORDER, body, payload)
             return Order(start_s, nonce, side, energy_wh, price)

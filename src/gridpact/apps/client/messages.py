@@ -10,6 +10,7 @@ from msgspec import Meta
 from gridpact.core.codec import Name, tagged_hash
 from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.agents.dispatch import Dispatch
+from gridpact.operations.agents.scarcity import Coverage
 
 ACCOUNT_PATH = "/api/member/account"
 CHALLENGE_PATH = "/api/member/challenge"
@@ -124,3 +125,6 @@ class MemberState(msgspec.Struct, frozen=True):
     """The state of charge that the member's home has reported within the last hour."""
     planned_net_wh: dict[int, int] = {}
     """Expected export minus import by the start of the slot, if the member's battery has a plan."""
+    coverage: dict[int, Coverage] = {}
+    """By the start of the slot, the permille of demand that neighbours usually meet and of supply
+    that they take. A slot is absent if its sums are withheld or its quotes ignore scarcity."""

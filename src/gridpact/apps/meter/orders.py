@@ -23,11 +23,12 @@ from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents import quoting
 from gridpact.operations.agents.history import SlotEnergy
-from gridpact.operations.agents.instructions import Cents, convert_cents
+from gridpact.operations.agents.instructions import BookInstructions, Cents
+from gridpact.operations.agents.scarcity import UNSHARED
 
 
 class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The table `[orders]`: the member's key, and price limits in cents per kWh.
+    """The table `[orders]`: the member's key, and price limits and quotes in cents per kWh.
 
     In a trading community, the member's standing instructions apply if neither limit is set.
     """
@@ -37,16 +38,30 @@ class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     passphrase_file: str = ""
     """File with the passphrase of that key."""
     sell_above: Cents | None = None
-    """Lowest price at which to sell a surplus; without it, nothing is offered."""
+    """Lowest price at which to sell a surplus; without it or a quote, nothing is offered."""
     buy_below: Cents | None = None
-    """Highest price at which to buy, before the network fee; without it, no bid is placed."""
+    """Highest buying price, before the network fee; without it or a quote, no bid is placed."""
+    sell_quote: Cents | None = None
+    """Price to ask in a market with an order book, in place of the default quote."""
+    buy_quote: Cents | None = None
+    """Price to bid in a market with an order book, in place of the default quote."""
 
     def as_instructions(self) -> dict[str, Any]:
-        """Return the limits as standing instructions; without any, those on the ledger apply."""
+        """Return the standing instructions that replace those on the ledger."""
+        quotes = {"sell_quote": self.sell_quote, "buy_quote": self.buy_quote}
+        given = {key: cents for key, cents in quotes.items() if cents is not None}
         if self.sell_above is None and self.buy_below is None:
-            return {}
-        sides = {"sell": self.sell_above is not None, "buy": self.buy_below is not None}
-        return sides | {"sell_above": self.sell_above, "buy_below": self.buy_below}
+            return given
+        limits = {"sell_above": self.sell_above, "buy_below": self.buy_below}
+        return (
+            given | limits | {"sell": self.has_price(Side.OFFER), "buy": self.has_price(Side.BID)}
+        )
+
+    def has_price(self, side: Side) -> bool:
+        """Return whether a side has a limit or a quote."""
+        if side == Side.OFFER:
+            return self.sell_above is not None or self.sell_quote is not None
+        return self.buy_below is not None or self.buy_quote is not None
 
     def locate_key(self, folder: Path) -> MemberKeyFile:
         """Return the file of the member's key."""
@@ -71,17 +86,16 @@ def choose_order(
 ) -> OrderProposal | None:
     """Choose the order for a slot, or return None if none is needed or the limits allow none.
 
-    The order is priced at the limit, clamped to the range that the market accepts: no offer below
-    the feed-in tariff, and no bid above the grid's price.
+    The order is priced at the quote or else the limit, clamped to the range that the market
+    accepts: no offer below the feed-in tariff, and no bid above the grid's price.
     """
     net_wh = expected.export_wh - expected.import_wh
     side = Side.OFFER if net_wh > 0 else Side.BID
-    sell_above, buy_below = (
-        None if cents is None else convert_cents(cents)
-        for cents in (limits.sell_above, limits.buy_below)
-    )
-    price = quoting.StandingLimits(sell_above, buy_below).choose_price(side, tariff, FeePayer.BUYER)
-    return OrderProposal(side, price, abs(net_wh)) if net_wh and price is not None else None
+    if not (net_wh and limits.has_price(side)):
+        return None
+    given = BookInstructions(**limits.as_instructions())
+    prices = quoting.price_order(given, FeePayer.BUYER, side, tariff, UNSHARED)
+    return OrderProposal(side, prices.price_micro_per_kwh, abs(net_wh)) if prices else None
 
 
 async def place_orders(

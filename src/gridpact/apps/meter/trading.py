@@ -27,6 +27,7 @@ from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.member import MemberAgent
 from gridpact.operations.agents.order_batches import split_orders
+from gridpact.operations.agents.scarcity import Coverage
 from gridpact.operations.duty import Context, OverdueWork, Request, Wake
 from gridpact.operations.view import LedgerView
 
@@ -68,12 +69,14 @@ class Trader:
         self._read_until_s = int(signer.market.now_s) - HISTORY_DAYS * SECONDS_PER_DAY
         self._battery: BatteryReport | None = None
         self._planned_wh: dict[int, int] = {}
+        self._coverage: dict[int, Coverage] = {}
         self._agent = MemberAgent(
             Author(signer.party, lambda digest: signer.key.sign(digest)),  # noqa: PLW0108 - it rotates
             overrides=limits.as_instructions(),
             local_readings=self._take_unread,
             read_battery=lambda: self._battery,
             read_planned_wh=lambda _: self._planned_wh,
+            read_coverage=lambda _: self._coverage,
         )
         self._is_confirmed = False
         """Whether the ledger accepted the nonces of the last batch, so that none is pending."""
@@ -95,6 +98,7 @@ class Trader:
         state = await signer.fetch(server, STATE_PATH, MemberState)
         view = _Snapshot(genesis_from_bytes(state.genesis), state.entries)
         self._battery, self._planned_wh = state.battery, state.planned_net_wh
+        self._coverage = state.coverage
         market, party = view.genesis.markets[0], view.party(signer.party)
         slots = [slot.energy for slot in self._store.since(self._read_until_s)]
         self._unread |= {slot.start_s: slot for slot in slots}

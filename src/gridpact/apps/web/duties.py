@@ -16,7 +16,7 @@ from gridpact.apps.web.health import health_route
 from gridpact.apps.web.site import Part, Site
 from gridpact.community.actions.anchoring import follow_ledger
 from gridpact.community.actions.office_key import unseal_duty_key
-from gridpact.community.agents import office_agents
+from gridpact.community.actions.roster import office_agents
 from gridpact.node.duty_key import has_duties
 from gridpact.node.membership.settings import NODE
 from gridpact.node.signer.keyfile import SigningKey

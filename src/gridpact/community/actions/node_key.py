@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from functools import lru_cache, partial
 from pathlib import Path
 
+from gridpact.community.actions.roster import office_agents
 from gridpact.community.actions.running_key import NODE, RunningKey
-from gridpact.community.agents import office_agents
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.duty import Assignment
 from gridpact.operations.view import LedgerView

@@ -140,7 +140,9 @@ class Trading(Mode):
 
     def inherit_terms(self, first_day: date) -> dict[str, str]:
         present = format_terms(self.office.terms.on(first_day.isoformat()))
-        names = ("retail", "feed_in", "network_fee", "readings", "wait", "correction_days")
+        names = ["retail", "feed_in", "network_fee", "readings", "wait", "correction_days"]
+        if present["quotes"] == "limits":  # Scarcity is the default of every market that allows it.
+            names.append("quotes")
         return {name: present[name] for name in names if name in present}
 
     def list_move_settings(self, first_day: date) -> dict[str, object]:

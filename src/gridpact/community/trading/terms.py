@@ -11,12 +11,19 @@ from msgspec.structs import replace
 
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.registry import MARKETS
 from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.days.derived_readings import waits_for_files
 from gridpact.ledger.rules.tariffs import leaves_room
-from gridpact.ledger.rules.terms import NEVER, MarketTerms, ReadingSource, Timetable
+from gridpact.ledger.rules.terms import (
+    NEVER,
+    SCARCITY_SUFFIX,
+    MarketTerms,
+    ReadingSource,
+    Timetable,
+)
 from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
 
 if TYPE_CHECKING:
@@ -31,13 +38,19 @@ _PRICES = {
     "network_fee": "network_fee_micro_per_kwh",
 }
 _DURATIONS = {"opening": "open_s", "gate": "gate_s", "clearing": "clearing_s", "wait": "readings_s"}
-KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days")
+KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days", "quotes")
+_QUOTES = {"scarcity": SCARCITY_SUFFIX, "limits": ""}
 UNTIL_FILES = "files"
 """The value of `wait` with which a day waits for its files; see `waits_for_files`."""
 _FILES_DEADLINE_S = 3 * SECONDS_PER_DAY
 _UNITS_S = {"d": SECONDS_PER_DAY, "h": SECONDS_PER_HOUR, "min": 60, "s": 1}
 _DURATION_MAX_S = 31 * SECONDS_PER_DAY
 _CORRECTION_DAYS_MAX = 1100
+
+
+def has_order_book(market: Market) -> bool:
+    """Return whether a market has an order book, so that its quotes can follow scarcity."""
+    return bool(MARKETS[market.mechanism].match)
 
 
 def build_first_terms(market: Market, first_day: date, time_zone: str) -> MarketTerms:
@@ -52,7 +65,7 @@ def build_first_terms(market: Market, first_day: date, time_zone: str) -> Market
         retail_micro_per_kwh=32 * MICRO_PER_CENT,
         feed_in_micro_per_kwh=8 * MICRO_PER_CENT,
         network_fee_micro_per_kwh=5 * MICRO_PER_CENT,
-        region=market.market,
+        region=market.market + (SCARCITY_SUFFIX if has_order_book(market) else ""),
         own_supplier=1,
         readings=ReadingSource.METERING_OPERATOR,
     )
@@ -83,6 +96,9 @@ def change_terms(
             problems.append(Problem(f"wait={UNTIL_FILES}", text))
         if not terms.timetable.grace_s:  # Devices need the grace that `_wait_for_files` removes.
             terms = replace(terms, timetable=_wait(terms.timetable, terms.timetable.readings_s))
+    if terms.follows_scarcity and not has_order_book(market):
+        text = f"needs an order book, which {market.mechanism} lacks; keep quotes=limits"
+        problems.append(Problem("quotes=scarcity", text))
     if not problems and _PRICES.keys() & changes.keys():
         problems += _check_price_band(terms)
     if not problems:
@@ -134,6 +150,10 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
         if text not in SOURCES:
             raise ValueError(f"unknown source of readings; give one of: {', '.join(SOURCES)}")
         return replace(terms, readings=SOURCES[text])
+    if key == "quotes":
+        if text not in _QUOTES:
+            raise ValueError(f"unknown default quotes; give one of: {', '.join(_QUOTES)}")
+        return replace(terms, region=terms.region.removesuffix(SCARCITY_SUFFIX) + _QUOTES[text])
     if key == "correction_days":
         if not (re.fullmatch("[0-9]{1,4}", text) and 1 <= int(text) <= _CORRECTION_DAYS_MAX):
             raise ValueError(f"invalid number of days; give 1 to {_CORRECTION_DAYS_MAX}")
@@ -175,4 +195,5 @@ def format_terms(terms: MarketTerms) -> dict[str, str]:
         values["wait"] = UNTIL_FILES
     values["readings"] = next(name for name in SOURCES if SOURCES[name] == terms.readings)
     values["correction_days"] = str(terms.correction_days)
+    values["quotes"] = "scarcity" if terms.follows_scarcity else "limits"
     return values

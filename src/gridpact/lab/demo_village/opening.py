@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gridpact.community.agents import office_agents
+from gridpact.community.actions.roster import office_agents
 from gridpact.community.office import KEY
 from gridpact.community.witness.duty import WitnessRoster
 from gridpact.core.units import SECONDS_PER_HOUR

@@ -23,6 +23,12 @@ Duration = Annotated[int, Meta(ge=0, le=31 * SECONDS_PER_DAY)]
 Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
 NEVER = "9999-01-01"
 """The first trading day of a community whose members do not trade."""
+SCARCITY_SUFFIX = ".scarcity"
+"""The end of `MarketTerms.region` that stands for the term `quotes=scarcity`.
+
+The terms are part of released genesis files and transactions, and cannot gain a field. Only agents
+read this choice, so it needs no new rules, and older validators and meters still decode the terms.
+"""
 
 
 def is_date(text: str) -> bool:
@@ -94,6 +100,7 @@ class MarketTerms(Wire, frozen=True):
     feed_in_micro_per_kwh: SignedQuantity
     network_fee_micro_per_kwh: Quantity
     region: Name
+    """Name of the account for network fees. The suffix `.scarcity` means `quotes=scarcity`."""
     own_supplier: Literal[0, 1]
     """1 if members keep their own supplier, so that grid energy is shown but not posted."""
     readings: ReadingSource
@@ -102,6 +109,11 @@ class MarketTerms(Wire, frozen=True):
     def has_trading(self) -> bool:
         """Whether members ever trade. Otherwise only the time zone and `readings` apply."""
         return self.first_day != NEVER
+
+    @property
+    def follows_scarcity(self) -> bool:
+        """Whether default quotes follow scarcity. Otherwise agents quote their members' limits."""
+        return self.region.endswith(SCARCITY_SUFFIX)
 
     def build_tariff(self, billing_day: str) -> SlotTariff:
         """Return the standing prices as the tariff of a day."""

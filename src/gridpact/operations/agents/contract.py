@@ -32,6 +32,7 @@ from gridpact.operations.agents.instructions import (
     decode_instructions,
     parse_instructions,
 )
+from gridpact.operations.agents.scarcity import Coverage
 from gridpact.operations.duty import Context, Step
 from gridpact.operations.view import LedgerView
 
@@ -91,6 +92,8 @@ class AgentContext(Generic[InstructionsType]):
     """Returns the latest state of charge that the member's home has reported."""
     read_planned_wh: Callable[[], Mapping[int, int]] = dict
     """Returns export minus import by slot, as far as the plan of the member's battery reaches."""
+    read_coverage: Callable[[], Mapping[int, Coverage]] = dict
+    """Returns the usual coverage by slot, if quotes follow scarcity and the sums are public."""
 
     def forecast_net_wh(self, starts: Iterable[int]) -> dict[int, int]:
         """Forecast export minus import by slot, within the power of the registered devices."""

@@ -43,6 +43,7 @@ from gridpact.operations.agents.instructions import (
 from gridpact.operations.agents.ledger_history import LedgerHistory
 from gridpact.operations.agents.order_batches import batch_orders
 from gridpact.operations.agents.preferences import plan_preferences
+from gridpact.operations.agents.scarcity import Coverage
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProfile
 from gridpact.operations.allowances import plan_allowance_orders, watch_allowances
 from gridpact.operations.certificate_orders import plan_certificate_orders, watch_certificates
@@ -131,6 +132,7 @@ class MemberAgent:
         owns_orders: bool = False,
         read_battery: Callable[[], BatteryReport | None] = lambda: None,
         read_planned_wh: Callable[[Context], Mapping[int, int]] = lambda _: {},
+        read_coverage: Callable[[Context], Mapping[int, Coverage]] = lambda _: {},
     ) -> None:
         """Prepare the agent.
 
@@ -140,7 +142,9 @@ class MemberAgent:
             owns_orders: see `AgentContext.owns_orders`.
             read_battery: see `AgentContext.read_battery`.
             read_planned_wh: see `AgentContext.read_planned_wh`.
+            read_coverage: see `AgentContext.read_coverage`.
         """
+        self._read_coverage = read_coverage
         self._read_battery, self._read_planned_wh = read_battery, read_planned_wh
         self._author, self._owns_orders = author, owns_orders
         self._overrides, self._local_readings = overrides or {}, local_readings
@@ -234,6 +238,7 @@ class MemberAgent:
                 owns_orders=self._owns_orders,
                 read_battery=self._read_battery,
                 read_planned_wh=partial(self._read_planned_wh, context),
+                read_coverage=partial(self._read_coverage, context),
             )
         )
 

@@ -56,7 +56,7 @@ class OrderPrices(NamedTuple):
 
 
 def price_order(
-    given: BookInstructions, side: Side, tariff: SlotTariff, payer: FeePayer, coverage: Coverage
+    given: BookInstructions, payer: FeePayer, side: Side, tariff: SlotTariff, coverage: Coverage
 ) -> OrderPrices | None:
     """Return the prices of a real member's order, or None if its limit allows no order."""
     limit = StandingLimits.from_instructions(given).choose_price(side, tariff, payer)

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import httpx
 import pytest
-from tests.support.node_runs import advance, at, wait_until
+from tests.support.node_runs import advance, at, read_value, wait_until
 from tests.support.served_site import serving
 from tests.support.trading_community import day_file, found, run
 
@@ -27,9 +27,11 @@ from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
 from gridpact.apps.sites.folder import open_site
-from gridpact.community.agents import office_agents
-from gridpact.community.office import KEY
+from gridpact.community.actions.roster import office_agents
+from gridpact.community.office import KEY, MARKET
 from gridpact.core.errors import InputError
+from gridpact.core.model import SlotOrders
+from gridpact.ledger.rules.keys import position_key
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
@@ -219,6 +221,17 @@ def ben(market):
     reset()
     yield client
     reset()
+
+
+def test_an_order_can_have_a_limit_beside_its_quote(market, ben):
+    start = datetime.fromtimestamp(at(1, 20), UTC)
+    for side, limit in (("bid", 100_000), ("offer", 200_000), ("bid", "20")):
+        with pytest.raises(InputError, match="limit_micro_per_kwh"):
+            ben.place_order(start, side, 500, 150_000, limit_micro_per_kwh=limit)
+    ben.place_order(start, "bid", 500, 150_000, limit_micro_per_kwh=200_000)
+    key = position_key("orders", "m3", MARKET, at(1, 20))
+    (order,) = read_value(market.folder, key, SlotOrders).orders
+    assert (order.price_micro_per_kwh, order.limit_micro_per_kwh) == (150_000, 200_000)
 
 
 def test_the_meter_replaces_orders_that_a_new_limit_overtook(market, ben, tmp_path, monkeypatch):

@@ -9,7 +9,7 @@ from tests.support.trading_community import TABLE, admit, day, found, init, run
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.registration.editing import plan_refresh
-from gridpact.community.agents import office_agents
+from gridpact.community.actions.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.device_limits import Rating, rating_key

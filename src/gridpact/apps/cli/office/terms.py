@@ -30,7 +30,7 @@ def terms(
             metavar="[KEY=VALUE]...",
             help="retail, feed_in and network_fee in cents per kWh; opening, gate, clearing and "
             "wait as durations such as 15min, or wait=files; readings (files or devices); "
-            "correction_days.",
+            "correction_days; quotes (scarcity or limits).",
         ),
     ] = None,
     first_day: Annotated[

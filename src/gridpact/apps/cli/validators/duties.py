@@ -15,9 +15,9 @@ from gridpact.community.actions.backups.copier import follow_records
 from gridpact.community.actions.backups.target_copier import follow_target
 from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import NEXT, unseal_duty_key
+from gridpact.community.actions.roster import office_agents
 from gridpact.community.actions.succession.participant import follow_move
 from gridpact.community.actions.succession.switch import switch_chain
-from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line, node_command
 from gridpact.community.restore import MARK
 from gridpact.community.settings import read_settings

@@ -25,6 +25,7 @@ from gridpact.apps.web.request_context import WebRequest
 from gridpact.apps.web.site import Part, Site
 from gridpact.community.membership.battery_plans import forecast_planned_wh
 from gridpact.community.membership.battery_reports import find_current_report
+from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
@@ -186,4 +187,7 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
             if not is_past and is_visible(key, member):
                 entries[key] = view.store.encoded_value(key) or b""
     planned_wh = forecast_planned_wh(folder, Context(view, view.genesis.markets[0], member, now_s))
-    return MemberState(genesis_to_bytes(view.genesis), now_s, entries, battery, planned_wh)
+    coverage = forecast_coverage(view, view.store, now_s)
+    return MemberState(
+        genesis_to_bytes(view.genesis), now_s, entries, battery, planned_wh, coverage
+    )

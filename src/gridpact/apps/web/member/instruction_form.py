@@ -16,6 +16,7 @@ from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.agent import format_input
 from gridpact.apps.web.member.instruction_labels import LABELS, SIDES, Label
 from gridpact.apps.web.member.limits import FIELDS as LIMITS
+from gridpact.apps.web.member.limits import QUOTES
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 from gridpact.operations.agents.instructions import Instructions, encode_instructions
@@ -29,7 +30,7 @@ CERTIFICATE_KEYS = {
     "sell_certificates_above",
     "buy_certificates_below",
 }
-_ON_OTHER_PAGES = {*LIMITS, "buy_allowances_below", "sell_allowances_above"}
+_ON_OTHER_PAGES = {*LIMITS, *QUOTES, "buy_allowances_below", "sell_allowances_above"}
 _MONDAY = date(2024, 1, 1)
 Kind = Literal["flag", "number", "text", "choice", "weekdays", "numbers", "members"]
 

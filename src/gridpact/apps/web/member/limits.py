@@ -1,4 +1,4 @@
-"""A member's price limits, in a real market and in a simulated one."""
+"""A member's price limits and quotes, in a real market and in a simulated one."""
 
 from __future__ import annotations
 
@@ -8,18 +8,22 @@ from typing import NamedTuple
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.agent import change_instructions, format_input, read_agent
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.community.views.energy.types import Totals
-from gridpact.core.model import FeePayer, Phase, Settlement, SlotState
+from gridpact.core.model import FeePayer, Phase, Settlement, Side, SlotState
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
+from gridpact.ledger.orderbook.rules import book_rules
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.operations.agents.instructions import PriceLimits, convert_cents
 from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.operations.agents.scarcity import BALANCED, quote_by_scarcity
 
 FIELDS = ("buy_below", "sell_above")
+QUOTES = ("buy_quote", "sell_quote")
 DIGITS = 2
 
 
@@ -27,7 +31,7 @@ class Limits(NamedTuple):
     """A member's limits and the range of possible prices, all in micro-currency per kWh."""
 
     prices: dict[str, int | None]
-    """The buying and the selling price limit by form field name; None if it is not set."""
+    """The limits, and in a real order book the quotes, by form field name; None if not set."""
     lowest: int
     highest: int
     obstacle: Message | None = None
@@ -60,7 +64,7 @@ def read_limits(context: RequestContext) -> Limits | None:
     agent = read_agent(context)
     if agent is None or not isinstance(given := agent.instructions, PriceLimits):
         return None
-    cents = {name: getattr(given, name) for name in FIELDS}
+    cents = {name: getattr(given, name) for name in (*FIELDS, *QUOTES) if hasattr(given, name)}
     return Limits(
         {name: None if value is None else convert_cents(value) for name, value in cents.items()},
         *_read_price_range(context),
@@ -87,6 +91,28 @@ def _read_price_range(context: RequestContext) -> tuple[int, int]:
     return max(0, min(lows)), max(highs)
 
 
+def read_default_quotes(context: RequestContext) -> dict[str, list[int]] | None:
+    """Return the default quotes of the coming slots by form field name, at the standing tariff.
+
+    The result is empty if no sums are public, and None if quotes do not follow scarcity.
+    """
+    if context.folder.simulation is not None:
+        return None
+    now_s = int(context.now.timestamp())
+    with context.folder.read_ledger() as view:
+        market = view.genesis.markets[0]
+        terms = get_terms(view, market.market, now_s)
+        if terms is None or not terms.follows_scarcity:
+            return None
+        known = forecast_coverage(view, view.store, now_s).values()
+    band = price_limits(book_rules(market).fee_payer, terms.build_tariff(terms.first_day))
+    return {
+        name: [quote_by_scarcity(side, band, coverage) for coverage in (BALANCED, *known)]
+        for name, side in zip(QUOTES, (Side.BID, Side.OFFER), strict=True)
+        if known
+    }
+
+
 def build_form(context: RequestContext, limits: Limits) -> Form:
     """Return the form with the stored limits."""
     prices = {name: price for name, price in limits.prices.items() if price is not None}
@@ -101,10 +127,14 @@ def save_limits(request: WebRequest, limits: Limits, form: Form) -> None:
         form.problems.append(limits.obstacle)
         return
     shown, prices = build_form(context, limits).values, dict(limits.prices)
-    for name in FIELDS:
+    for name in limits.prices:
         # A stored limit stays valid even if the tariff has moved away from it.
         if form.values.get(name, "") != shown.get(name, ""):
             prices[name] = _read_price(form, name, limits)
+    for quote_name, limit_name, tighter in zip(QUOTES, FIELDS, (min, max), strict=True):
+        quote, limit = prices.get(quote_name), prices[limit_name]
+        if quote is not None and limit is not None and tighter(quote, limit) != quote:
+            form.reject(quote_name, Message("Your limit excludes this price. Change one of them."))
     if not form.is_valid:
         return
     if (simulation := context.folder.simulation) is None:

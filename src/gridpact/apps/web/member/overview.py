@@ -31,6 +31,7 @@ from gridpact.apps.web.member.limits import (
     Limits,
     build_form,
     build_gauges,
+    read_default_quotes,
     read_limits,
     save_limits,
 )
@@ -126,6 +127,7 @@ def _render_limits(request: WebRequest, limits: Limits, rejected: Form | None) -
         limits=limits,
         form=rejected or build_form(context, limits),
         day=view and view.period.day,
+        default_quotes=read_default_quotes(context),
         gauges=build_gauges(limits, view.totals if view else Totals()),
     )
 

@@ -109,7 +109,7 @@ class _Reader:
     def list_orders(self) -> Iterator[tuple[int, Position]]:
         for start_s, stored in self._scan("orders", SlotOrders).items():
             for order in stored.orders:
-                limit = order.price_micro_per_kwh
+                limit = order.limit_micro_per_kwh
                 yield start_s, self._build(start_s, order.side, order.energy_wh, limit)
         for side, namespace in KEY_PREFIXES.items():
             for start_s, asked in self._scan(namespace, SlotRequest).items():

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
+from itertools import cycle
 from pathlib import Path
 from random import Random
 from zoneinfo import ZoneInfo
@@ -107,13 +108,15 @@ class Village:
         )
 
     def list_limits(self) -> list[tuple[str, str]]:
-        """Return price limits for half of the members, as arguments of `community instruct`."""
+        """Return limits or quotes for half the members, as arguments of `community instruct`."""
         rng = Random(f"{self.seed} limits")
+        numbers = rng.sample(range(1, self.size + 1), self.size // 2)
+        keys = cycle([("sell_quote", "buy_quote"), ("sell_above", "buy_below")])
         return [
-            (f"m{number}", f"sell_above={rng.randint(9, 17)}")
+            (f"m{number}", f"{selling}={rng.randint(9, 17)}")
             if self._get_plant_kw(number)
-            else (f"m{number}", f"buy_below={rng.randint(14, 26)}")
-            for number in rng.sample(range(1, self.size + 1), self.size // 2)
+            else (f"m{number}", f"{buying}={rng.randint(14, 26)}")
+            for number, (selling, buying) in zip(numbers, keys, strict=False)
         ]
 
     def measure(self, day: date, *, is_faulty: bool = False) -> DayReadings:

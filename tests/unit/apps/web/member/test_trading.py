@@ -44,10 +44,14 @@ def read_stored(folder, index):
 def test_a_limit_replaces_the_open_orders_and_trades(own):
     before = read_stored(own, 1)
     with browse(own, "m2") as client:
-        page = client.post("/me/limits", data={"sell_above": "14,25", "buy_below": ""})
+        fields = {"sell_above": "14,25", "sell_quote": "14,25", "buy_below": ""}
+        assert client.post("/me/limits", data=fields | {"sell_quote": "14"}).status_code == 422
+        assert read_stored(own, 1) == before
+        page = client.post("/me/limits", data=fields)
+        assert 'id="quotes-withheld"' in page.text
         assert "Your price limits are saved." in page.text
         assert read_form(page, "limits")["sell_above"] == ["14.25"]
-    assert read_stored(own, 1) == {**before, "sell_above": 14.25}
+    assert read_stored(own, 1) == {**before, "sell_above": 14.25, "sell_quote": 14.25}
     trade(own, 29, 12)
     with browse(own, "m2") as client:
         text = words_of(client.get("/me/contracts"))

@@ -37,6 +37,8 @@ _FLAGS = {
 _NUMBERS = {
     "buy_below": (Message("Highest buying price"), ""),
     "sell_above": (Message("Lowest selling price"), ""),
+    "buy_quote": (Message("Own bid"), ""),
+    "sell_quote": (Message("Own asking price"), ""),
     "certificate_premium": (Message("Premium for certificates"), ""),
     "sell_certificates_above": (Message("Lowest selling price of certificates"), ""),
     "buy_certificates_below": (Message("Highest buying price of certificates"), ""),

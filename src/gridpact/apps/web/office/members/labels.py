@@ -66,7 +66,8 @@ def describe_value(key: str, text: str, currency: str) -> Value:
         return date.fromisoformat(text)
     if key == "iban":
         return " ".join(text[start : start + 4] for start in range(0, len(text), 4))
-    units = dict.fromkeys(("price", "buy_below", "sell_above"), get_price_unit(currency))
+    prices = ("price", "buy_below", "sell_above", "buy_quote", "sell_quote")
+    units = dict.fromkeys(prices, get_price_unit(currency))
     units |= {"percent": "%", "share": "%", "plant": "kW", "battery": "kW"}
     if key in units:
         return Message("{number} {unit}", number=Decimal(text), unit=units[key])

@@ -16,6 +16,7 @@ from gridpact.apps.web.office.settings.controls import Day
 from gridpact.apps.web.office.settings.editing import PATH, VERSION, render_tab
 from gridpact.apps.web.office.settings.fields import SINCE, Group, list_fields
 from gridpact.apps.web.office.settings.market_fields import (
+    QUOTES,
     TIMETABLE,
     build_band_group,
     read_terms,
@@ -30,7 +31,7 @@ from gridpact.community.actions.types import ActionOutcome, Plan
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
-from gridpact.community.trading.terms import format_terms
+from gridpact.community.trading.terms import format_terms, has_order_book
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
@@ -51,8 +52,9 @@ def show_terms(request: WebRequest) -> Response[Any]:
 def save_terms(request: WebRequest) -> Response[Any]:
     """Change the terms from a day on which nobody has traded yet."""
     office, form = _open_office(request), get_form(request)
-    values, earliest = read_terms(_build_groups(office), form), find_first_unopened_day(office)
     shown = format_terms(office.terms.terms[-1])
+    form.values.setdefault("quotes", shown["quotes"])  # Forms of earlier releases lack it.
+    values, earliest = read_terms(_build_groups(office), form), find_first_unopened_day(office)
     changes = {key: text for key, text in values.items() if text != shown[key]}
     change = ChangeTerms(changes, Day().read(form, SINCE))
     if (change.first_day or earliest) < earliest:
@@ -98,7 +100,8 @@ def _get_version(office: Office) -> str:
 
 
 def _build_groups(office: Office) -> list[Group]:
-    return [build_band_group(office.settings.general_profile), TIMETABLE]
+    quotes = [QUOTES] if has_order_book(office.market) else []
+    return [build_band_group(office.settings.general_profile), *quotes, TIMETABLE]
 
 
 def _list_changes(office: Office, translator: Translator) -> list[StepRow]:

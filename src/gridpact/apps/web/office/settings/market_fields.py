@@ -106,6 +106,22 @@ TIMETABLE = Group(
     ),
     Message("Write durations with d, h, min or s, such as 15min."),
 )
+QUOTES = Group(
+    Message("Prices in the market"),
+    (
+        Field(
+            "quotes",
+            Message("Default quotes"),
+            Choice(
+                {
+                    "scarcity": Message("By supply and demand"),
+                    "limits": Message("At each member's limit"),
+                }
+            ),
+            Message("By supply and demand, energy is cheaper when there is a surplus."),
+        ),
+    ),
+)
 
 
 def build_band_group(profile: TaxProfile) -> Group:
