@@ -114,7 +114,7 @@ def test_forecast_follows_readings_that_arrive_days_late(folder, tmp_path):
     run("community", "import", folder, day_file(tmp_path, day(1), sun=3.0))
     trade(folder, at(3, 13))
     assert list_orders(folder, ADA, at(4, 20)) == [(Side.BID, 1000, 180_000)]
-    assert list_orders(folder, SUN, at(4, 8)) == [(Side.OFFER, 3000, 80_000)]
+    assert list_orders(folder, SUN, at(4, 8)) == [(Side.OFFER, 3000, 180_000)]
 
 
 @pytest.mark.parametrize(

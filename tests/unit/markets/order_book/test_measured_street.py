@@ -26,6 +26,7 @@ from tests.support.trading_community import run
 from tests.unit.apps.web.member.member_client import browse
 
 import gridpact
+from gridpact.apps.api.runs import choose_scenario, study_scenario
 from gridpact.apps.client.server import Server
 from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.health import Health
@@ -228,8 +229,11 @@ def test_a_study_predicts_the_prices(tmp_path):
         "tariff": {"retail": 0.32, "feed_in": 0.08, "network_fee": 0.05},
         "profiles": {"source": "csv", "file": str(path), "time_column": "time", "unit": "wh"},
     }
-    for result in (gridpact.run(scenario, engine="memory"), gridpact.study(scenario)):
-        for hour, row in list(enumerate(result.slots.to_dicts()[-24:]))[8:17]:
-            real = read_value(folder, slot_key(MARKET, at(20, hour)), SlotState)
-            price = real.turnover_nano / real.traded_wh
-            assert row["turnover_nano"] / row["traded_wh"] == pytest.approx(price, abs=1)
+    result = gridpact.run(scenario, engine="memory")
+    predicted = result.slots["reference_price_micro_per_kwh"].to_list()[-24:]
+    for hour in range(8, 17):
+        real = read_value(folder, slot_key(MARKET, at(20, hour)), SlotState)
+        assert predicted[hour] == real.reference_price_micro_per_kwh
+    arrays = study_scenario(choose_scenario(scenario, days=None, seed=None))
+    assert arrays.engine != "memory"
+    assert arrays.slots["turnover_nano"].to_list() == result.slots["turnover_nano"].to_list()

@@ -222,6 +222,16 @@ def test_a_market_is_left_once_its_slots_are_final(tmp_path, market):
     assert audit_ledger(folder / LEDGER).violations == []
 
 
+@pytest.mark.parametrize(
+    ("quotes", "market", "expected"),
+    [("limits", "uniform", False), ("scarcity", "uniform", True), ("scarcity", "requests", False)],
+)
+def test_a_move_keeps_the_default_quotes_if_the_market_has_them(tmp_path, quotes, market, expected):
+    folder = trading_community.found(tmp_path, "auction", "--term", f"quotes={quotes}").folder
+    run("community", "move", folder, "--market", market, "--start", day(3))
+    assert Office.open(folder).terms.terms[-1].follows_scarcity == expected
+
+
 def test_a_market_that_stays_keeps_its_orders_and_certificates(tmp_path):
     folder = trading_community.found(tmp_path, "auction", "--certificates", "granular").folder
     run("community", "advance", folder, f"{FIRST}T06:00")
