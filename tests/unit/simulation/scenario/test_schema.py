@@ -36,6 +36,7 @@ OWN_NAMES = ("market.shares.", "market.participation_percent.", "market.priority
 APPLIED_LATER = {
     "agents.forecast": "backtested",
     "agents.planning": "local_market",
+    "agents.quoting": "scarcity",
     "agents.shade_max_percent": DEFAULT_SHADE_PERCENT,
     "battery.charge_permille": DEFAULT_PERMILLE,
     "battery.discharge_permille": DEFAULT_PERMILLE,
