@@ -259,7 +259,7 @@ def test_page_reports_undelivered_energy_and_uncleared_slots() -> None:
     assert "1.0 kWh were sold but not delivered" in words(page, "penalties")
     facts = plain(page.all("dl", **{"class": "facts"})[0].text)
     assert "Total cost3.50 EUR0.40 EUR less than without trade" in facts
-    assert "Delivered75.0 %3.0 of 4.0 kWh sold" in facts
+    assert "Delivered75.0 %3.0 of 4.0 kWh agreed" in facts
     assert "Slots cleared1 of 2" in facts
     complete = page_of(
         replace(TRADED, sent_wh=(4000, 0), missing_wh=(0, 0), penalty_nano=(0, 0)),

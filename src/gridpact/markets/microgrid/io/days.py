@@ -58,6 +58,8 @@ def microgrid_scenario(source: Path | None, days: int = 1) -> Scenario:
         return _of_window(standin_window(), "aeps22", days, ())
     if str(source) == "rural-quarters":
         return rural_quarters(days)
+    if str(source) == "rural-quarters-v1":
+        return rural_quarters(days, "rural-day-v1")
     window = load_microgrids(source)
     digest = sha256(source.read_bytes()).hex()
     return _of_window(window, source.stem.lower(), days, (f"{source.name} {digest}",))
@@ -146,8 +148,8 @@ def _members(names: list[str], sites: list[Site]) -> tuple[Member, ...]:
     )
 
 
-def rural_quarters(days: int = 1) -> Scenario:
-    """Group the households of the built-in scenario into four microgrids of similar size.
+def rural_quarters(days: int = 1, village: str = "rural-day") -> Scenario:
+    """Group the households of a built-in scenario into four microgrids of similar size.
 
     Loads and generation come from SimBench. Ours: green demand is half of the load, each storage
     holds two hours of the first day's mean load, and there are no turbines.
@@ -155,7 +157,7 @@ def rural_quarters(days: int = 1) -> Scenario:
     Raises:
         InputError: the profiles have fewer days than requested.
     """
-    homes = replace(builtin_scenario(), days=days)
+    homes = replace(builtin_scenario(village), days=days)
     profiles = load_profiles(homes)
     per_hour = SECONDS_PER_HOUR // homes.slot_length_s
     traded = slice(profiles.history, None)

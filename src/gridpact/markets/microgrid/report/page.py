@@ -154,7 +154,7 @@ class MicrogridReport(MarketReport):
             (
                 "Delivered",
                 percent_text(delivered_wh, sold_wh),
-                f"{kwh_text(delivered_wh)} of {kwh_text(sold_wh)} kWh sold",
+                f"{kwh_text(delivered_wh)} of {kwh_text(sold_wh)} kWh agreed",
             ),
             (
                 "Compensation",

@@ -96,6 +96,7 @@ def test_one_window_with_its_proof(tmp_path: Path) -> None:
     assert place.stat().st_size == done.json["certificate"]["bytes"]
     gains = [row["gain"] for row in done.json["microgrids"].values()]
     assert gains == pytest.approx([2275.5315] * 4, abs=0.01)
-    shown = call("clear", "microgrid", "rural-quarters")
+    assert "surplus 37.57 EUR" in call("clear", "microgrid", "rural-quarters").out
+    shown = call("clear", "microgrid", "rural-quarters-v1")
     assert "surplus 28.59 EUR" in shown.out
     assert "ACCEPTED" in shown.out
