@@ -184,11 +184,14 @@ def test_a_heat_pump_follows_the_spare_power(tmp_path, broker, port, link):  # n
     spare_street.import_days(folder, first, 3, [spare_street.NOON_WH] * 24)
     with browse(folder) as client:
         client.post("/me/schedule", data={"spare_power": "on"})
+        device = client.post("/me/device").text
     secrets = create_secrets(folder, "m1", port)
     recipes = [link, "spare", "heat_pump"]
     with ExitStack() as programs:
         if link == "mqtt":
-            programs.enter_context(run_meter(set_up_meter(folder, "m1", port, broker)))
+            programs.enter_context(
+                run_meter(set_up_meter(folder, "m1", port, broker, device=device))
+            )
         programs.enter_context(serve(folder, port))
         with run_home_assistant(tmp_path / "ha", recipes, broker=broker, secrets=secrets) as home:
             home.wait_for(spare, 5.5)

@@ -1,5 +1,7 @@
 """A microgrid in which Ada's battery stores Sun's generation of 10 to 12 o'clock."""
 
+import re
+
 import pytest
 from tests.support.contract_days import DAY, found_market, instruct, list_accepted
 from tests.support.node_runs import HOUR_S, at
@@ -24,14 +26,23 @@ def advance(folder, time):
     run("community", "advance", folder, f"{day(DAY)}T{time}")
 
 
-def set_up_meter(folder, member, port, broker, *, has_own_key=False):
-    """Give a member a meter reader that publishes to a broker; return its settings file."""
+def set_up_meter(folder, member, port, broker, *, has_own_key=False, device=None):
+    """Give a member a meter reader that publishes to a broker; return its settings file.
+
+    Args:
+        device: the downloaded `device.toml` of a member of a sharing community.
+    """
     home = folder.parent / member
     home.mkdir()
     address = f"http://127.0.0.1:{port}"
-    run("community", "meter", folder, member, "--server", address, "-o", home / "device.toml")
+    if device:
+        (home / "device.toml").touch(0o600)
+        (home / "device.toml").write_text(re.sub("server = .*", f'server = "{address}"', device))
+    else:
+        run("community", "meter", folder, member, "--server", address, "-o", home / "device.toml")
+    slot_minutes = 15 if device else 60
     settings = (
-        f'device = "device.toml"\nslot_minutes = 60\n[source]\ntopic = "tele/meter/SENSOR"\n'
+        f'device = "device.toml"\nslot_minutes = {slot_minutes}\n[source]\ntopic = "tele/meter/SENSOR"\n'
         f'[mqtt]\nhost = "127.0.0.1"\nport = {broker}\nname = "meter"\n'
     )
     if has_own_key:

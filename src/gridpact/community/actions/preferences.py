@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
@@ -32,7 +32,7 @@ class SavePreferences(Action[str, Preferences]):
     invoices_by_email: bool | None = None
     letters_by_email: bool | None = None
     agrees_to_totals: bool | None = None
-    automation: Automation | None = None
+    automation: Automation | None = field(default=None, kw_only=True)
     name = "preferences"
     title = Message("A member's choices")
 

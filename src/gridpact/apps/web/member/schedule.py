@@ -51,7 +51,7 @@ def choose_automation(request: WebRequest) -> Response[Any]:
     """Save whether the member wants spare power, and its battery in a sharing community."""
     form = get_form(request)
     if summary := save_automation(request, form):
-        return redirect(request, "/me/schedule", summary)
+        return redirect(request, "/me/schedule#top", summary)
     return _render_page(request, form)
 
 

@@ -72,6 +72,7 @@ def test_the_api_and_the_page_give_the_schedule_and_the_prices(own):
         page = client.get("/me/schedule").text
         assert 'href="/me/schedule"' in client.get("/me").text
     assert home["now"] == {
+        "spare_power_kw": 0,
         "battery_kw": 3,
         "load_kw": 0,
         "generator_kw": 0,
