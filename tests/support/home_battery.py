@@ -42,7 +42,8 @@ def set_up_meter(folder, member, port, broker, *, has_own_key=False, device=None
         run("community", "meter", folder, member, "--server", address, "-o", home / "device.toml")
     slot_minutes = 15 if device else 60
     settings = (
-        f'device = "device.toml"\nslot_minutes = {slot_minutes}\n[source]\ntopic = "tele/meter/SENSOR"\n'
+        f'device = "device.toml"\nslot_minutes = {slot_minutes}\n'
+        '[source]\ntopic = "tele/meter/SENSOR"\n'
         f'[mqtt]\nhost = "127.0.0.1"\nport = {broker}\nname = "meter"\n'
     )
     if has_own_key:
