@@ -1,6 +1,7 @@
 """The learning environments follow their libraries' interfaces and agree with a signed ledger."""
 
 import sys
+import tomllib
 from dataclasses import replace
 from datetime import date
 from pathlib import Path
@@ -153,6 +154,13 @@ def test_rewards_add_up_to_the_bills_when_lines_are_congested():
         assert result.audit().ok
         assert len(result.cuts) > 0
         assert totals == sum_bills(result, totals)
+
+
+def test_default_actions_reproduce_the_default_agents_of_version_2():
+    content = tomllib.loads(FILE.read_text("utf-8")) | {"agents": {}, "days": 2}
+    scenario = load_scenario(FILE, content)
+    totals = play(gridpact.parallel_env(scenario, episode_days=2), scenario.seed, default=True)
+    assert totals == sum_bills(gridpact.run(scenario, engine="memory"), totals)
 
 
 def test_default_actions_give_the_bills_of_an_ordinary_run():
