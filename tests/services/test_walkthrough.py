@@ -269,13 +269,13 @@ def sign_in(ada: KeyboardUser, invitation: str) -> None:
 
 def set_limit_and_see_it_trade(ada: KeyboardUser) -> None:
     ada.press("Your price limits", "Buy up to")
-    ada.type({"Buy up to": "21.5"})
+    ada.type({"Buy up to": "21.5", "Own bid": "20.5"})
     ada.press("Save limits", "Your price limits are saved")
     ada.press("Offers and trades", "Open orders")
     # The page refreshes itself. A night without sun lasts about 100 seconds.
     trade = ada.page.locator("#trades li", has_text=re.compile(r"Bought.*up to 21\.5", re.DOTALL))
-    # The price is the middle between the limit and Sun's offer at 8 ct, which is 14.75 ct.
-    assert trade.first.locator("b.num").inner_text().split() == ["14.8", "ct/kWh"]
+    # The price is the middle between that bid and Sun's default offer of 17.5 ct.
+    assert trade.first.locator("b.num").inner_text().split() == ["19.0", "ct/kWh"]
     ada.see("Bought in the market")
 
 

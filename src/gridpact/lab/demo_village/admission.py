@@ -63,8 +63,8 @@ def admit_households(folder: Path, key: SigningKey) -> None:
     tasks = [plan_meter_key(office, person, derive_meter_seed(person.id, key)) for person in people]
     office.write(tasks, key)
     rng = Random(SEED)
-    limits = [(person, read_instructions(office, person) | _draw_limits(rng)) for person in people]
-    send_instructions(office, limits, key)
+    tables = [(person, read_instructions(office, person) | _draw_quotes(rng)) for person in people]
+    send_instructions(office, tables, key)
     if office.genesis.voting != FIXED:
         _back_validators(office, people, key)
     _receive_application(office)
@@ -107,8 +107,9 @@ def _receive_application(office: Office) -> None:
     store_application(office.folder, fields, mandate, received)
 
 
-def _draw_limits(rng: Random) -> dict[str, float]:
-    return {"buy_below": rng.randint(28, 54) / 2, "sell_above": rng.randint(18, 36) / 2}
+def _draw_quotes(rng: Random) -> dict[str, float]:
+    """Draw a member's own quotes. Default quotes are all equal, so their curves would be flat."""
+    return {"buy_quote": rng.randint(28, 54) / 2, "sell_quote": rng.randint(18, 36) / 2}
 
 
 def _describe_household(household: Household) -> dict[str, object]:

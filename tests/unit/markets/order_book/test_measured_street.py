@@ -104,14 +104,24 @@ def read_orders(folder, member, day):
     return [read_value(folder, key, SlotOrders).orders[0] for key in keys]
 
 
-def test_prices_span_five_cents_and_fall_as_the_surplus_rises(settled):
-    slots = read_traded_slots(settled)
+def check_prices(folder):
+    slots = read_traded_slots(folder)
     cents = [slot.turnover_nano / slot.traded_wh / CENT_MICRO for slot in slots.values()]
     trend = correlation(cents, [-sum(street.read_net_wh()[start_s]) for start_s in slots])
     print(f"{min(cents):.2f} to {max(cents):.2f} cents; correlation with the surplus {trend:.2f}")
     assert max(cents) - min(cents) >= 5
     assert trend < -0.7
     assert not any(slot.second_stage_wh for slot in slots.values())
+
+
+def test_prices_span_five_cents_and_fall_as_the_surplus_rises(settled):
+    check_prices(settled)
+
+
+def test_prices_follow_the_surplus_with_daily_files_too(folder):
+    for day in DAYS:
+        street.settle(folder, [day])
+    check_prices(folder)
 
 
 def test_no_member_pays_more_than_with_its_supplier(settled):

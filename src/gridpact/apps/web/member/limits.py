@@ -133,7 +133,9 @@ def save_limits(request: WebRequest, limits: Limits, form: Form) -> None:
             prices[name] = _read_price(form, name, limits)
     for quote_name, limit_name, tighter in zip(QUOTES, FIELDS, (min, max), strict=True):
         quote, limit = prices.get(quote_name), prices[limit_name]
-        if quote is not None and limit is not None and tighter(quote, limit) != quote:
+        if quote is None or limit is None or quote == limits.prices[quote_name]:
+            continue  # A new limit overrules a stored quote.
+        if tighter(quote, limit) != quote:
             form.reject(quote_name, Message("Your limit excludes this price. Change one of them."))
     if not form.is_valid:
         return
