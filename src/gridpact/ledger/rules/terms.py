@@ -26,8 +26,8 @@ NEVER = "9999-01-01"
 SCARCITY_SUFFIX = ".scarcity"
 """The end of `MarketTerms.region` that stands for the term `quotes=scarcity`.
 
-The terms are part of released genesis files and transactions, and cannot gain a field. Only agents
-read this choice, so it needs no new rules, and older validators and meters still decode the terms.
+The terms are part of released genesis files and transactions, and cannot gain a field. With a
+suffix, older validators and meters still decode them. Rules before 9 ignore it.
 """
 
 

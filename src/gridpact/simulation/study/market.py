@@ -13,7 +13,7 @@ from gridpact.core.model.preferences import SellerChoice
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.ledger.kernel import Account
-from gridpact.ledger.orderbook.lots import rank_ties_by_lot, ranked_by_lot
+from gridpact.ledger.orderbook.lots import ranked_by_lot
 from gridpact.ledger.orderbook.matching import Trades
 from gridpact.ledger.orderbook.orders import BookTerms, Orders, Senders, ValidOrders
 from gridpact.ledger.orderbook.rules import book_name
@@ -100,10 +100,8 @@ class ArrayMarket:
         if len(bids) and len(offers):
             terms = BookTerms(replace(slot, length_s=self._scenario.slot_length_s), tariff, payer)
             demand, supply = (self._build_side(quotes, rows, terms) for rows in (bids, offers))
-            if self._is_timed:
+            if self._is_timed or self._has_community_rules:
                 demand, supply = ranked_by_lot(demand), ranked_by_lot(supply)
-            elif self._has_community_rules:
-                demand, supply = rank_ties_by_lot(demand, supply)
             matching = self._match(demand, supply, self._scenario.tie)
             trades, reference = matching.trades, matching.reference_price_micro_per_kwh
             sellers, buyers = quotes.row[offers[trades.offer]], quotes.row[bids[trades.bid]]

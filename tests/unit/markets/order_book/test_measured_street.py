@@ -168,7 +168,7 @@ def test_one_trade_of_1_wh_moves_no_default_members_day_by_a_cent(folder, tmp_pa
     assert after.traded_wh == before.traded_wh + 1
     moves = [sum(read_gains_nano(other, m)) - sum(read_gains_nano(folder, m)) for m in MEMBERS[:-1]]
     print(f"1 Wh moves a member's day by at most {max(map(abs, moves)) / CENT_NANO:.4f} cents")
-    assert max(map(abs, moves)) < CENT_NANO
+    assert max(map(abs, moves)) < CENT_NANO / 10
 
 
 def test_a_visitor_can_compute_the_coverage_from_the_public_sums(settled, tmp_path):

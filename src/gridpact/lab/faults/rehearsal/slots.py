@@ -73,16 +73,9 @@ def split_pro_rata(total: int, weights: Mapping[_Key, int]) -> dict[_Key, int]:
 
 
 def rank_orders(orders: Sequence[Order], market: str, start_s: int) -> list[Order]:
-    """Sort each side by lot if the other side has different prices, and otherwise by member."""
+    """Sort the orders by lot, as a market with the term `quotes=scarcity` does."""
     seed = sha256(bytes([len(_LOT_TAG)]) + _LOT_TAG + f"{market}/{start_s}".encode()).digest()
-    ranked = []
-    for side in SIDES:
-        own = sorted(order for order in orders if order.side == side)
-        others = (order for order in orders if order.side != side)
-        if len({(order.price_micro_per_kwh, order.limit_micro_per_kwh) for order in others}) > 1:
-            own.sort(key=lambda order: sha256(seed + order.member.encode()).digest()[:7])
-        ranked += own
-    return ranked
+    return sorted(orders, key=lambda order: sha256(seed + order.member.encode()).digest()[:7])
 
 
 def clear_auction(orders: Sequence[Order]) -> list[Trade]:

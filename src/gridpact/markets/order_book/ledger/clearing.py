@@ -33,7 +33,7 @@ from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 from gridpact.markets.order_book.ledger.gates import earlier_gates
 from gridpact.markets.order_book.ledger.orders import cut_to_limits
 from gridpact.markets.order_book.ledger.terms import terms_of
-from gridpact.markets.order_book.ledger.ties import break_ties
+from gridpact.markets.order_book.ledger.ties import always_draws_lots, break_ties
 
 if TYPE_CHECKING:
     from gridpact.ledger.orderbook.matching import Matching, Trades
@@ -98,7 +98,7 @@ def clear_slot(
     terms = terms_of(market)
     book_terms = BookTerms(Slot(start_s, market.slot_length_s), slot.tariff, terms.payer)
     demand, supply = (_book(side, name, members, book_terms) for side in (bids, offers))
-    if MARKETS[market.mechanism].timed:
+    if MARKETS[market.mechanism].timed or always_draws_lots(draft, market, start_s):
         demand, supply = ranked_by_lot(demand), ranked_by_lot(supply)
     else:
         demand, supply = break_ties(draft, market, demand, supply)

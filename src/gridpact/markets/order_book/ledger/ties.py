@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.ledger.rules.terms import is_real_market
+from gridpact.ledger.rules.terms import get_terms, is_real_market
 
 if TYPE_CHECKING:
     from gridpact.ledger.kernel import Draft
@@ -13,6 +13,16 @@ if TYPE_CHECKING:
 
 LOTS_SINCE = 9
 """First version of the rules in which a real market ranks equal quotes by lot."""
+
+
+def always_draws_lots(draft: Draft, market: Market, start_s: int) -> bool:
+    """Return whether an order book is ranked by lot even if all quotes of a side are equal.
+
+    Where quotes follow scarcity, trades and the remainder have different prices, so the pairs
+    decide money. One order of 1 Wh at another price must not change all of them.
+    """
+    terms = get_terms(draft, market.market, start_s) if draft.rules_version >= LOTS_SINCE else None
+    return market.community_rules is not None or (terms is not None and terms.follows_scarcity)
 
 
 def break_ties(draft: Draft, market: Market, bids: Orders, offers: Orders) -> tuple[Orders, Orders]:
