@@ -231,7 +231,7 @@ def test_each_engine_replaces_all_partners_while_members_trade(consortium, tmp_p
         voters.append(new)
         consortium.wait_for_voters(*voters)
     processes.wait_until(lambda: count_trades() > trades)
-    run("signer", "rotate", homes["coop"])
+    run("signer", "rotate", homes["coop"], "-o", tmp_path / "rotation.json")
     processes.kill("farm")  # every block now needs the last newcomer, and the new key
     assert "Dora" in admit(office, f"{table}Dora Lenz;AT{4:031};Verbrauch;;;\n")
     processes.close()
