@@ -174,7 +174,7 @@ def test_keys_in_comments_are_keys(tmp_path: Path) -> None:
     lines = path.read_text().splitlines()
     keys = ("# time_zone", "# label", "# delimiter", "# decimal", "# format", "# gaps",
             "# sealed_deposit_micro", "# [network]", "# reference", "# curtailment", "# vm_min_pu",
-            "# vm_max_pu", "# loading_max_percent", "# power_factor_permille", "# forecast",
+            "# vm_max_pu", "# loading_max_percent", "# power_factor_permille",
             "# own_battery", "# export_max_w", "# planning")  # fmt: skip
     assert all(any(line.startswith(key) for line in lines) for key in keys)
     path.write_text("\n".join(line.removeprefix("# ") if line.startswith(keys) else line
