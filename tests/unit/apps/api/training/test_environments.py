@@ -163,6 +163,15 @@ def test_default_actions_reproduce_the_default_agents_of_version_2():
     assert totals == sum_bills(gridpact.run(scenario, engine="memory"), totals)
 
 
+def test_learners_start_from_quotes_that_follow_scarcity():
+    agent = replace(VILLAGE.members[0].agent, quoting=Quoting.SCARCITY, shade_max_percent=0)
+    scenario = change_members(VILLAGE, agent=agent)
+    env = gridpact.parallel_env(scenario, days=[0])
+    totals = play(env, default=True)
+    ordinary = replace(scenario, days=1, seed=env.episode_scenario.seed)
+    assert totals == sum_bills(gridpact.run(ordinary, engine="memory"), totals) != play(env)
+
+
 def test_default_actions_give_the_bills_of_an_ordinary_run():
     env = gridpact.parallel_env(VILLAGE, days=[1, 2], episode_days=2)
     totals = play(env, default=True)
