@@ -22,7 +22,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel.envelope import countersign
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.ledger.rules.terms import ReadingSource
+from gridpact.ledger.rules.terms import SCARCITY_SUFFIX, ReadingSource
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.ledger.settlement import NO_BILL, add_lines
 from gridpact.markets.bilateral.terms import SignedTerms, contract_id
@@ -70,6 +70,8 @@ def found_community(scenario):
         first_day=day,
         start_s=midnight_s(day),
         time_zone="UTC",
+        region=scenario.tariff.region
+        + (SCARCITY_SUFFIX if scenario.mechanism == "auction" else ""),
         timetable=None,
         own_supplier=1,
         readings=ReadingSource.DEVICES,
