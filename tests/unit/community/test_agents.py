@@ -15,12 +15,12 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.community.actions.office_key import replace_key
 from gridpact.community.actions.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
-from gridpact.core.model import Side, SlotContracts, SlotOrders, Verdict
+from gridpact.core.model import Side, SlotContracts, SlotOrders, SlotState, Verdict
 from gridpact.core.model.certificates import DatedPremium, Premiums
 from gridpact.core.model.preferences import Preference
 from gridpact.core.registry import order_books
 from gridpact.ledger.certificates.keys import premium_key
-from gridpact.ledger.rules.keys import position_key, preference_key
+from gridpact.ledger.rules.keys import position_key, preference_key, slot_key
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import send
@@ -304,6 +304,17 @@ def test_the_term_chooses_the_quotes_from_its_first_day(folder):
     assert trade(folder, at(1, 13)) == []
     prices = [[list_orders(folder, m, at(n, 14))[0][2] for m in (ADA, SUN)] for n in (1, 2)]
     assert prices == [[300_000, 120_000], [190_000, 190_000]]
+    slots = [read_value(folder, slot_key(MARKET, at(n, 14)), SlotState) for n in (1, 2)]
+    assert {slot.tariff.region for slot in slots} == {MARKET}  # It names the account for fees.
+
+
+def test_validators_need_rules_9_for_quotes_that_follow_scarcity(folder, monkeypatch):
+    run("community", "terms", folder, "quotes=limits")
+    monkeypatch.setattr("gridpact.community.trading.terms_update.needs_proposal", lambda *_: True)
+    monkeypatch.setattr("gridpact.community.trading.terms_update.rules_version", lambda *_: 8)
+    before = count_verdicts(folder)
+    assert call("community", "terms", folder, "quotes=scarcity").code == 2
+    assert count_verdicts(folder) == before
 
 
 def test_only_an_order_book_has_quotes(tmp_path):

@@ -37,7 +37,7 @@ from gridpact.ledger.policy.office import find_policy_proposal, get_deputy, list
 from gridpact.ledger.policy.oversight import find_oversight_proposal
 from gridpact.ledger.policy.prices import find_price_proposal
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.ledger.rules.terms import SCARCITY_SUFFIX, MarketTerms, TermsHistory
+from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
 from gridpact.ledger.rules.witness import get_witness
 from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.devnet import find_engine
@@ -249,7 +249,7 @@ def _list_values(terms: MarketTerms, zone: tzinfo) -> dict[str, str | Message]:
     values: dict[str, str | Message] = dict(texts)
     values |= {name: Message("{price} ct/kWh", price=Decimal(texts[name])) for name in _PRICES}
     fields = asdict(terms) | (asdict(terms.timetable) if terms.timetable else {})
-    fields["region"] = terms.region.removesuffix(SCARCITY_SUFFIX)
+    fields["region"] = terms.fee_region
     values["start_offset_s"] = str(
         terms.start_s - midnight_s(date.fromisoformat(terms.first_day), zone)
     )

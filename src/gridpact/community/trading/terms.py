@@ -153,7 +153,7 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
     if key == "quotes":
         if text not in _QUOTES:
             raise ValueError(f"unknown default quotes; give one of: {', '.join(_QUOTES)}")
-        return replace(terms, region=terms.region.removesuffix(SCARCITY_SUFFIX) + _QUOTES[text])
+        return replace(terms, region=terms.fee_region + _QUOTES[text])
     if key == "correction_days":
         if not (re.fullmatch("[0-9]{1,4}", text) and 1 <= int(text) <= _CORRECTION_DAYS_MAX):
             raise ValueError(f"invalid number of days; give 1 to {_CORRECTION_DAYS_MAX}")

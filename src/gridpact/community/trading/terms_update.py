@@ -10,7 +10,16 @@ from msgspec.structs import replace
 from gridpact.community.trading.terms import change_terms, format_terms
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
-from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, only_shares, terms_key
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.rules.interfaces import rules_version
+from gridpact.ledger.rules.seats import needs_proposal
+from gridpact.ledger.rules.terms import (
+    SCARCITY_SINCE,
+    MarketTerms,
+    TermsHistory,
+    only_shares,
+    terms_key,
+)
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.operations.view import LedgerView
 
@@ -74,6 +83,13 @@ def revise_terms(
         old, own = format_terms(before), format_terms(terms)
         changes = {key: text for key, text in changes.items() if own.get(key) == old.get(key)}
         revised.append(change_terms(terms, changes, market, max_price_cents))
+    rules = rules_of(view.genesis)
+    may_have_old_validators = (
+        needs_proposal(rules, view) and rules_version(rules, view) < SCARCITY_SINCE
+    )
+    if may_have_old_validators and revised[0].follows_scarcity and not before.follows_scarcity:
+        text = f"needs version {SCARCITY_SINCE} of the rules; propose to upgrade them first"
+        raise InputError([Problem("quotes=scarcity", text)])
     return revised
 
 

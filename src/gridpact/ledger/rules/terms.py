@@ -27,8 +27,10 @@ SCARCITY_SUFFIX = ".scarcity"
 """The end of `MarketTerms.region` that stands for the term `quotes=scarcity`.
 
 The terms are part of released genesis files and transactions, and cannot gain a field. With a
-suffix, older validators and meters still decode them. Rules before 9 ignore it.
+suffix, older meters still decode them.
 """
+SCARCITY_SINCE = 9
+"""First version of the rules in which all validators keep that suffix out of a day's tariff."""
 
 
 def is_date(text: str) -> bool:
@@ -100,7 +102,7 @@ class MarketTerms(Wire, frozen=True):
     feed_in_micro_per_kwh: SignedQuantity
     network_fee_micro_per_kwh: Quantity
     region: Name
-    """Name of the account for network fees. The suffix `.scarcity` means `quotes=scarcity`."""
+    """Name of the account for network fees, followed by `.scarcity` with `quotes=scarcity`."""
     own_supplier: Literal[0, 1]
     """1 if members keep their own supplier, so that grid energy is shown but not posted."""
     readings: ReadingSource
@@ -115,13 +117,18 @@ class MarketTerms(Wire, frozen=True):
         """Whether default quotes follow scarcity. Otherwise agents quote their members' limits."""
         return self.region.endswith(SCARCITY_SUFFIX)
 
+    @property
+    def fee_region(self) -> str:
+        """Name of the account for network fees, which the term `quotes` does not change."""
+        return self.region.removesuffix(SCARCITY_SUFFIX)
+
     def build_tariff(self, billing_day: str) -> SlotTariff:
         """Return the standing prices as the tariff of a day."""
         return SlotTariff(
             self.retail_micro_per_kwh,
             self.feed_in_micro_per_kwh,
             self.network_fee_micro_per_kwh,
-            self.region,
+            self.fee_region,
             billing_day,
         )
 
