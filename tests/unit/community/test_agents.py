@@ -310,7 +310,7 @@ def test_the_term_chooses_the_quotes_from_its_first_day(folder):
 
 def test_validators_need_rules_9_for_quotes_that_follow_scarcity(folder, monkeypatch):
     run("community", "terms", folder, "quotes=limits")
-    monkeypatch.setattr("gridpact.community.trading.terms_update.needs_proposal", lambda *_: True)
+    monkeypatch.setattr("gridpact.community.trading.terms_update._has_partners", lambda *_: True)
     monkeypatch.setattr("gridpact.community.trading.terms_update.rules_version", lambda *_: 8)
     before = count_verdicts(folder)
     assert call("community", "terms", folder, "quotes=scarcity").code == 2

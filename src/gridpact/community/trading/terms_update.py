@@ -12,7 +12,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.rules.interfaces import rules_version
-from gridpact.ledger.rules.seats import needs_proposal
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import (
     SCARCITY_SINCE,
     MarketTerms,
@@ -84,13 +84,15 @@ def revise_terms(
         changes = {key: text for key, text in changes.items() if own.get(key) == old.get(key)}
         revised.append(change_terms(terms, changes, market, max_price_cents))
     rules = rules_of(view.genesis)
-    may_have_old_validators = (
-        needs_proposal(rules, view) and rules_version(rules, view) < SCARCITY_SINCE
-    )
+    may_have_old_validators = _has_partners(view) and rules_version(rules, view) < SCARCITY_SINCE
     if may_have_old_validators and revised[0].follows_scarcity and not before.follows_scarcity:
         text = f"needs version {SCARCITY_SINCE} of the rules; propose to upgrade them first"
         raise InputError([Problem("quotes=scarcity", text)])
     return revised
+
+
+def _has_partners(view: LedgerView) -> bool:
+    return len(get_seats(view.genesis, view).active) > 1
 
 
 def _get_history(view: LedgerView, market: Market) -> TermsHistory:
