@@ -1,10 +1,17 @@
-"""A real auction of 17 measured homes, of which the first 13 have a plant. Slots are hours."""
+"""A real auction of 17 homes, of which the first 13 have a plant. Slots are hours.
+
+The readings are invented, unless `GRIDPACT_CITYLEARN` names a table of [CITYLEARN]'s measured homes
+in the form that `examples/community_year.py` describes.
+"""
 
 import csv
+import os
 from contextlib import closing
 from datetime import UTC, date, datetime, time, timedelta
 from functools import cache, partial
+from math import cos
 from pathlib import Path
+from random import Random
 
 from tests.support.node_runs import HOUR_S, advance
 from tests.support.trading_community import admit, init, run
@@ -35,9 +42,31 @@ def at(number, hour=0):
 
 @cache
 def read_net_wh():
-    """Return each home's import less export by slot start, ten years after it was measured."""
-    _, *rows = csv.reader((Path(__file__).parent / "citylearn/net_wh.csv").read_text().splitlines())
-    return {at(-30, hour): list(map(int, row[1:])) for hour, row in enumerate(rows)}
+    """Return each home's import less export in March and April, by slot start."""
+    path = os.environ.get("GRIDPACT_CITYLEARN")
+    hours = _read_measured_kwh(Path(path)) if path else _invent_kwh()
+    return {
+        at(-30, hour): [
+            round(1000 * (load - pv * (member in PRODUCERS)))
+            for member, (load, pv) in zip(MEMBERS, homes, strict=True)
+        ]
+        for hour, homes in enumerate(hours)
+    }
+
+
+def _read_measured_kwh(path):
+    for row in csv.DictReader(path.read_text().splitlines()):
+        if row["hour_start"][:7] in {"2017-03", "2017-04"}:
+            yield [(float(row[f"load_{m[1:]}"]), float(row[f"pv_{m[1:]}"])) for m in MEMBERS]
+
+
+def _invent_kwh():
+    rng = Random(1)
+    for _ in range(61):
+        peak_kw = rng.uniform(2.5, 3.5)
+        for hour in range(24):
+            sun_kw = peak_kw * max(0, cos((hour - 12) / 4))
+            yield [(rng.uniform(0.2, 2), sun_kw * rng.uniform(0.7, 1.3)) for _ in MEMBERS]
 
 
 def found_street(parent, first, shared_days):
