@@ -69,7 +69,9 @@ class BilateralReport(MarketReport):
             conduct.damages_paid_nano + conduct.fines_nano for conduct in self.conduct.values()
         )
         contracted_wh = sum(contract.energy_wh for contract in self.contracts)
-        delivered_wh = sum(slot.shared.contracted_wh for slot in self.result.slots if slot.shared)
+        sums = [slot.shared for slot in self.result.slots if slot.shared]
+        remainder_wh = sum(shared.shared_wh - shared.contracted_wh for shared in sums)
+        delivered_wh = self.totals.traded_wh - remainder_wh
         # Do not sum the members' shortfalls: a joint default would count twice.
         missing_wh = contracted_wh - self.totals.curtailed_wh - delivered_wh
         offered_wh = sum(response.offer.energy_wh for response in self.offers)
