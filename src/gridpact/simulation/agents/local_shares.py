@@ -59,6 +59,7 @@ class LocalShares:
         self._battery_rows = {row for row, home in planning.items() if home.battery is not None}
         self._offsets = {r: _draw_offsets(scenario, h.participant_id) for r, h in planning.items()}
         self._is_certain = scenario.forecasting is Forecasting.CERTAIN
+        self._foresees_shares = self._is_certain and scenario.version > 1
         self._local_prices: dict[int, int | None] = {}
         self.fees_micro_per_kwh: IntArray = np.zeros(len(scenario.members), np.int64)
         """The fee by location that each member expects on its local purchases."""
@@ -92,6 +93,10 @@ class LocalShares:
         targets = np.arange(known, known + forecast_wh.shape[1])
         times = (clock.start_s[targets] % SECONDS_PER_DAY // self._slot_length_s).tolist()
         columns = find_past_columns(self._profiles, targets)
+        if self._foresees_shares and not known:
+            # Sharing loads no history, and would otherwise lose every comparison on its first day.
+            columns = targets[:, None]
+            metered_wh = self._profiles.pv_wh - self._profiles.load_wh
         buy_wh, sell_wh = (
             as_long_as(shares_wh, clock.length_s[columns], clock.length_s[targets, None])
             for shares_wh in self._compute_shares(rows, absent, columns, metered_wh)

@@ -101,3 +101,14 @@ def test_shared_energy_passes_the_audit_and_delivers_no_contract(tmp_path):
     assert audit_ledger(tmp_path / "ledger").ok
     (deals,) = own_by_member(result, result.own.contracts)["ada"].deals.values()
     assert 0 < deals.delivered_wh == deals.agreed_wh < 20_000
+
+
+@pytest.mark.parametrize("market", ["auction", "sharing"])
+def test_a_battery_sells_to_a_neighbour_on_the_first_morning(market, tmp_path):
+    homes = {
+        "sun": {"load": lambda *_: 0, "pv": lambda _, hour: 2 * (10 <= hour < 14)},
+        "ada": {"load": lambda _, hour: 1 * (4 <= hour < 8)},
+    }
+    battery = {"capacity_wh": 5_000, "charge_w": 2_500, "stored_initial_wh": 5_000}
+    gains = compute_gains(describe_street(tmp_path, homes, market, 2) | {"battery": battery})
+    assert gains["ada"] > 0.3
