@@ -333,6 +333,6 @@ def test_a_different_final_charge_is_reported(tmp_path):
     more_wh = own.stored_left_wh - paired.stored_left_wh
     assert more_wh == pytest.approx(sum_stored_wh(own) - sum_stored_wh(paired), rel=0.1)
     assert run_json(result, None)["baseline"]["stored_left_wh"] == own.stored_left_wh
-    fact = collect_baseline_facts(result)["Left in storage"]
+    fact = collect_baseline_facts(result)["Still stored"]
     assert fact in MemberPages(result).page("battery")
     assert market_day(summarize_run(result), "auction").unpriced

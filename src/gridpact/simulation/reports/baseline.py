@@ -51,7 +51,7 @@ _LABELS = {
     "missing_wh": "Missed energy",
     "unfinished_wh": "Still needed",
     "cold_mkh": "Too cold",
-    "stored_left_wh": "Left in storage",
+    "stored_left_wh": "Still stored",
     "heat_left_wh": "Heat left",
 }
 

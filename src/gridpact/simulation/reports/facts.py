@@ -25,6 +25,7 @@ from gridpact.simulation.reports.physics import (
     carbon_totals,
     credits_sentence,
     grid_totals,
+    is_naive_forecast,
     shortfalls_text,
 )
 from gridpact.simulation.reports.totals import elapsed_s, refusals_text, totals_of
@@ -106,11 +107,11 @@ def _collect_physical_facts(result: RunResult) -> dict[str, str]:
         facts["Allowances"] = allowances_sentence(result)
     errors = result.forecast
     if errors.values:
-        skill = real_text(100 * errors.skill, 1, signed=True)
-        facts["Forecast"] = (
-            f"mean absolute error {real_text(errors.mae_wh, 1)} Wh, naive "
-            f"{real_text(errors.naive_mae_wh, 1)} Wh; skill {skill}{NO_BREAK}%"
-        )
+        facts["Forecast"] = f"mean absolute error {real_text(errors.mae_wh, 1)} Wh"
+        if not is_naive_forecast(result):
+            skill = real_text(100 * errors.skill, 1, signed=True)
+            naive = real_text(errors.naive_mae_wh, 1)
+            facts["Forecast"] += f", naive {naive} Wh; skill {skill}{NO_BREAK}%"
     if result.credits:
         change = sum(credit.note.change.total_nano for credit in result.credits)
         facts["Corrections"] = (

@@ -168,6 +168,12 @@ def farthest_buses(result: RunResult, count: int) -> list[tuple[str, float, floa
     return live.sort(-pl.max_horizontal(ends), "bus").head(count).rows()
 
 
+def is_naive_forecast(result: RunResult) -> bool:
+    """Return whether a run used the naive forecast, so that a comparison with it says nothing."""
+    is_same = result.forecast.mae_wh == result.forecast.naive_mae_wh
+    return is_same and result.scenario.forecasting == Forecasting.SEASONAL_NAIVE
+
+
 def forecast_sentence(result: RunResult) -> str:
     """Say how good the forecasts were; empty when nothing was compared."""
     errors = result.forecast
@@ -177,17 +183,14 @@ def forecast_sentence(result: RunResult) -> str:
         "The mean absolute error of a member's forecast for one slot was "
         f"{real_text(errors.mae_wh, 0)}{NO_BREAK}Wh"
     )
+    if is_naive_forecast(result):
+        return f"{words}."
     yardstick = "the naive forecast (the same slot of an earlier day)"
     if isnan(errors.skill):
         return f"{words}; {yardstick} would have had no error."
     percent = f"{real_text(abs(100 * errors.skill), 1)}{NO_BREAK}%"
     if percent == f"0.0{NO_BREAK}%":
-        same = (
-            ", which is the method that this run used"
-            if result.scenario.forecasting == Forecasting.SEASONAL_NAIVE
-            else ""
-        )
-        return f"{words}, the same as that of {yardstick}{same}."
+        return f"{words}, the same as that of {yardstick}."
     return f"{words}, {percent} {'less' if errors.skill > 0 else 'more'} than that of {yardstick}."
 
 

@@ -48,7 +48,7 @@ def test_bare_run_has_none_of_these_parts(trading_run: RunResult) -> None:
     ids = {element.attributes.get("id") for element in page.all("section")}
     assert ids.isdisjoint(PHYSICAL)
     links = [link.attributes["href"] for link in page.all("a") if "download" not in link.attributes]
-    assert links == [f"#{name}" for name in ("bills", "prices", "energy")] + [
+    assert links == [f"#{name}" for name in ("energy", "prices", "bills")] + [
         f"#{name}" for name in ("order-book", "ledger", "method")
     ]
 
@@ -236,7 +236,7 @@ def test_a_cold_house_is_not_reported_as_free_of_shortfalls(full_run: RunResult)
     [
         (0.125, "12.5 % less than that of the naive forecast (the same slot of an earlier day)."),
         (-0.2, "20.0 % more than that of the naive forecast (the same slot of an earlier day)."),
-        (0.0, "(the same slot of an earlier day), which is the method that this run used."),
+        (0.0, "(the same slot of an earlier day)."),
         (NAN, "the naive forecast (the same slot of an earlier day) would have had no error."),
     ],
 )
@@ -245,6 +245,11 @@ def test_forecast_in_one_line(full_run: RunResult, skill: float, ending: str) ->
     text = plain(forecast_sentence(dataclasses.replace(full_run, forecast=errors)))
     assert text.startswith("The mean absolute error of a member's forecast for one slot was 84 Wh")
     assert text.endswith(ending)
+
+
+def test_the_naive_forecast_is_not_compared_with_itself(full_run: RunResult) -> None:
+    errors = dataclasses.replace(full_run.forecast, naive_mae_wh=full_run.forecast.mae_wh, skill=0)
+    assert "naive" not in forecast_sentence(dataclasses.replace(full_run, forecast=errors))
 
 
 def test_learned_forecast_is_not_called_naive(full_run: RunResult) -> None:

@@ -7,7 +7,7 @@ from gridpact.core.text.amounts import count_text, real_text
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.reports.page.elements import Heading, Section, pairs, wide_table
-from gridpact.simulation.reports.physics import forecast_sentence
+from gridpact.simulation.reports.physics import forecast_sentence, is_naive_forecast
 
 KIND_TEXTS = {
     Forecasting.SEASONAL_NAIVE: "seasonal naive: the same slot of an earlier day",
@@ -21,13 +21,16 @@ def forecasts_section(result: RunResult) -> Section | None:
     errors = result.forecast
     if not errors.values:
         return None
+    comparison = {
+        "Same, for the naive forecast": f"{real_text(errors.naive_mae_wh, 1)}{NO_BREAK}Wh",
+        "Skill": f"{real_text(100 * errors.skill, 1, signed=True)}{NO_BREAK}%; 100 is perfect, "
+        "and 0 equals the naive forecast",
+    }
     facts = {
         "Forecast": KIND_TEXTS[result.scenario.forecasting],
         "Compared": f"{count_text(errors.values)} values of net energy, one per member and slot",
         "Mean absolute error": f"{real_text(errors.mae_wh, 1)}{NO_BREAK}Wh",
-        "Same, for the naive forecast": f"{real_text(errors.naive_mae_wh, 1)}{NO_BREAK}Wh",
-        "Skill": f"{real_text(100 * errors.skill, 1, signed=True)}{NO_BREAK}%; 100 is perfect, "
-        "and 0 equals the naive forecast",
+        **({} if is_naive_forecast(result) else comparison),
         "Root mean square error": f"{real_text(errors.rmse_wh, 1)}{NO_BREAK}Wh",
         "Bias": f"{real_text(errors.bias_wh, 1, signed=True)}{NO_BREAK}Wh; positive if the "
         "forecast was too high",

@@ -27,6 +27,7 @@ from gridpact.simulation.reports.page.sections import (
     bills_section,
     energy_section,
     ledger_section,
+    list_winners,
     method_section,
     opening,
 )
@@ -50,28 +51,23 @@ def report_page(result: RunResult, pages: Mapping[str, str] = NO_PAGES) -> str:
     """Return the page as text."""
     market, timeline = market_report(result), timeline_of(result)
     bills = bills_section(result, market, pages)
-    over_time = [
-        *_compare_runs(result),
-        *market.sections(timeline),
-        energy_section(
-            result,
-            market,
-            energy_figure(result, timeline, market.consumption, market.generation),
-        ),
-    ]
+    flows = energy_figure(result, timeline, market.consumption, market.generation)
+    energy = energy_section(result, market, flows)
+    results = [*market.sections(timeline), *_compare_runs(result), bills]
     folded = [
         *market.details(timeline),
         *score_sections(result),
         *_background(result, market, timeline),
     ]
-    parts = [bills, *over_time, *folded]
+    parts = [energy, *results, *folded]
     body = joined(
-        opening(result, market, pages, parts),
+        opening(result, market, parts),
         tag(
             "main",
-            bills.html,
+            energy.html,
             fact_list(market.amounts()),
-            *(section.html for section in over_time),
+            list_winners(result, market, pages),
+            *(section.html for section in results),
             *(section.folded for section in folded),
         ),
     )

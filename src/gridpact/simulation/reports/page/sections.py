@@ -41,9 +41,7 @@ SHOWN_S = 0.0005
 """Shortest timing that is shown; a shorter one would round to 0 ms."""
 
 
-def opening(
-    result: RunResult, market: MarketReport, pages: Mapping[str, str], parts: Sequence[Section]
-) -> Html:
+def opening(result: RunResult, market: MarketReport, parts: Sequence[Section]) -> Html:
     """Render the page header with members' gains and losses."""
     scenario = result.scenario
     links = (tag("a", part.title, href=f"#{part.name}") for part in parts)
@@ -62,11 +60,15 @@ def opening(
         tag("p", off_bill, class_="lead") if off_bill else Html(),
         brought,
         tag("p", market.lead(), class_="lead"),
-        winners_lists(gains_nano, pages, labels_of(result), bill_digits(result))
-        if gains_nano
-        else Html(),
         tag("nav", *links, aria_label="Parts of this page"),
     )
+
+
+def list_winners(result: RunResult, market: MarketReport, pages: Mapping[str, str]) -> Html:
+    """Render the members who gained most and least; empty if there are no gains."""
+    if gains_nano := market.gains_nano():
+        return winners_lists(gains_nano, pages, labels_of(result), bill_digits(result))
+    return Html()
 
 
 def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> Section:

@@ -122,7 +122,7 @@ def test_estimated_bills_are_marked(trading_run: RunResult) -> None:
 def test_background_is_folded_and_the_rest_is_open(full_run: RunResult) -> None:
     page = parse_report(full_run)
     parts = [(part.attributes["id"], part.attributes.get("class")) for part in page.all("section")]
-    assert parts[:3] == [("bills", None), ("prices", None), ("energy", None)]
+    assert parts[:3] == [("energy", None), ("prices", None), ("bills", None)]
     assert {kind for _, kind in parts[3:]} == {"folded"}
     assert "open" not in {name for element in page.all("details") for name in element.attributes}
 
@@ -169,7 +169,7 @@ def test_difference_says_its_sign_without_colour(trading_run: RunResult) -> None
 
 def test_plots_show_the_run(trading_run: RunResult) -> None:
     figures = figures_of(parse_report(trading_run))
-    assert list(figures) == ["prices", "energy", "order-book"]
+    assert list(figures) == ["energy", "prices", "order-book"]
     prices = figures["prices"]
     # Lines go one step beyond both ends of the axis.
     assert trace(prices, "Mean trade price")["y"] == [0.19, 0.19, None, None]
@@ -256,7 +256,7 @@ def test_empty_run_has_a_page(empty_run: RunResult) -> None:
     page = parse_report(empty_run)
     assert "nothing was traded locally" in page.all("h1")[0].text
     assert "n/a" in [value.text for value in page.all("dd", **{"class": "value"})]
-    assert list(figures_of(page)) == ["prices", "energy"]
+    assert list(figures_of(page)) == ["energy", "prices"]
     assert trace(figures_of(page)["prices"], "Mean trade price")["y"] == [None] * 4
     text = " ".join(paragraph.text for paragraph in page.all("p"))
     assert "Nobody placed an order." in text
