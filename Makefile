@@ -131,7 +131,7 @@ clean:                    ## remove everything that make made
 	$(INSTALL) --upgrade 'pip>=25.1'
 	touch $@
 .venv/.run: .venv/.made pyproject.toml constraints.txt
-	$(LOCKED) --editable '.[run,web]'
+	$(LOCKED) --editable '.[run,web,microgrid]'
 	$(BIN)/python -m compileall -q -j 0 src  # pip writes no bytecode for an editable package
 	touch $@
 .venv/.test: .venv/.run

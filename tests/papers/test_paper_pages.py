@@ -43,8 +43,8 @@ FREE_VALUE = re.compile(r"[A-Z]+|[\d.]+|out/.+")
 WITHOUT_OTHER_EXTRAS = """
 import sys
 sys.modules.update(dict.fromkeys(
-    "aiomqtt clarabel distributed gymnasium highspy hypothesis pandapower pandas pettingzoo piqp "
-    "pvlib pyarrow scipy serial simbench sklearn".split()
+    "aiomqtt distributed gymnasium highspy hypothesis pandapower pandas pettingzoo "
+    "pvlib pyarrow serial simbench sklearn".split()
 ))
 from gridpact.apps.cli import main
 main()
@@ -191,7 +191,6 @@ def test_consumers_and_generators_gain_by_requests(try_example):
         assert groups[name]["cost_nano"] < groups[name]["cost_without_nano"]
 
 
-def test_the_delegates_agree_in_seven_situations(try_example):
-    explored = try_example("aeps22")
-    assert len(explored["beginnings"]) == 7
-    assert explored["violations"] == explored["liveness_failures"] == []
+def test_four_microgrids_gain_equally(try_example):
+    gains = [site["gain"] for site in try_example("aeps22")["microgrids"].values()]
+    assert gains == pytest.approx([2275.53] * 4, abs=0.5)
