@@ -219,11 +219,10 @@ def write_village(folder: Path) -> Path:
     folder.mkdir(parents=True)
     file = folder / "village.toml"
     built_in = Path(gridpact.__file__).parent / "data" / "scenarios" / "rural-day.toml"
-    # Without carbon, which is traced along simulated meters, and without readings that are late on
-    # purpose: here they are late where a program was killed.
+    # Carbon is left out, because it is traced along simulated meters.
     head, _, rest = built_in.read_text("utf-8").partition("[carbon]")
     text = f"{head}[tariff]{rest.partition('[tariff]')[2]}"
-    file.write_text(re.sub("late_permille = [0-9]+", "late_permille = 0", text), "utf-8")
+    file.write_text(text, "utf-8")
     return file
 
 

@@ -465,11 +465,9 @@ def test_roofs_of_the_village_have_batteries() -> None:
     with_battery = [member for member in scenario.members if member.home is not None]
     assert [bool(member.pv_column) for member in with_battery] == [True] * 8
     assert {member.home for member in with_battery} == {
-        HomePattern(
-            planning=Planning.SELF_CONSUMPTION, battery=replace(USUAL, stored_initial_wh=5_000)
-        )
+        HomePattern(planning=Planning.LOCAL_MARKET, battery=replace(USUAL, stored_initial_wh=5_000))
     }
-    assert (scenario.metering.reporting, scenario.metering.late_permille) == (Reporting.METER, 10)
+    assert (scenario.metering.reporting, scenario.metering.late_permille) == (Reporting.METER, 0)
 
 
 def test_a_good_scenario_is_valid_with_its_data(folder: Path) -> None:
