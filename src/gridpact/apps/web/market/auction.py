@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from gridpact.apps.web.market.privacy import Quote
+from gridpact.apps.web.market.privacy import Quote, Step, is_anonymous, merge_quotes
 from gridpact.community.views.energy.public_sums import MEMBERS_MIN
 from gridpact.core.codec import decode
 from gridpact.core.errors import invariant
@@ -15,6 +15,8 @@ from gridpact.core.model import Phase, Side, SlotContracts, SlotOrders, SlotStat
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase
+from gridpact.markets.auction.matching import SECOND_STAGE
+from gridpact.markets.requests.terms import KEY_PREFIXES, SlotRequest
 from gridpact.operations.view import StoreView
 
 SEARCHED_TRANSACTIONS_MAX = 20_000
@@ -45,18 +47,44 @@ class Auction:
         """Whether enough members traded on each side for their totals to be shown."""
         return all(len(members) >= MEMBERS_MIN for members in self.traded_wh.values())
 
+    @property
+    def has_public_stages(self) -> bool:
+        """Whether each stage had no trades, or enough members on each side."""
+        return all(
+            is_anonymous({quote.member for quote in quotes if quote.second_stage_wh})
+            and is_anonymous({q.member for q in quotes if q.traded_wh > q.second_stage_wh})
+            for quotes in self.quotes.values()
+        )
+
+    def list_steps(self, *, is_merged: bool) -> dict[Side, list[Step]]:
+        """Return the steps of both curves: one for each order, or those that visitors may see."""
+        if not is_merged:
+            return {
+                side: [Step(quote.price_micro_per_kwh, quote.energy_wh) for quote in quotes]
+                for side, quotes in self.quotes.items()
+            }
+        if self.trades and not self.is_public:
+            # The other side's steps would add up to the few members' total.
+            return {side: [] for side in Side}
+        by_stage = self.has_public_stages
+        return {side: merge_quotes(own, by_stage=by_stage) for side, own in self.quotes.items()}
+
 
 def read_auction(view: StoreView, market: str, start_s: int, members: Sequence[str]) -> Auction:
     """Read the orders and contracts of a cleared slot."""
     slot = view.get(slot_key(market, start_s), SlotState)
     invariant(slot is not None and slot.phase >= Phase.CLEARED, "open orders must stay private")
     auction = Auction({side: [] for side in Side}, [], {side: Counter() for side in Side})
+    has_requests = view.genesis.markets[0].mechanism == "requests"
     for member in members:
         orders = view.value(position_key("orders", member, market, start_s))
         contracts = view.value(position_key("contracts", member, market, start_s))
         filled_wh: Counter[int] = Counter()
+        second_wh: Counter[int] = Counter()
         for contract in contracts.contracts if isinstance(contracts, SlotContracts) else ():
             filled_wh[contract.order_nonce] += contract.energy_wh
+            if contract.stage == SECOND_STAGE:
+                second_wh[contract.order_nonce] += contract.energy_wh
             auction.traded_wh[contract.side][member] += contract.energy_wh
             if contract.side is Side.BID:
                 price = contract.price_sum_micro_per_kwh // 2
@@ -65,9 +93,19 @@ def read_auction(view: StoreView, market: str, start_s: int, members: Sequence[s
                 )
         for order in orders.orders if isinstance(orders, SlotOrders) else ():
             quote = Quote(
-                member, order.price_micro_per_kwh, order.energy_wh, filled_wh[order.nonce]
+                member,
+                order.price_micro_per_kwh,
+                order.energy_wh,
+                filled_wh[order.nonce],
+                second_wh[order.nonce],
             )
             auction.quotes[order.side].append(quote)
+        for side, prefix in KEY_PREFIXES.items() if has_requests else ():
+            if request := view.get(position_key(prefix, member, market, start_s), SlotRequest):
+                price = request.price_micro_per_kwh
+                auction.quotes[side].append(
+                    Quote(member, price, request.most_wh, request.agreed_wh)
+                )
     auction.quotes[Side.OFFER].sort(key=lambda quote: quote.price_micro_per_kwh)
     auction.quotes[Side.BID].sort(key=lambda quote: -quote.price_micro_per_kwh)
     auction.trades.sort(key=lambda trade: -trade.energy_wh)

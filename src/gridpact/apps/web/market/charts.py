@@ -5,18 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime, time
 from itertools import groupby
+from operator import attrgetter
 
 from gridpact.apps.web.charts.labels import Anchor
 from gridpact.apps.web.charts.plot import Plot, Point, choose_ticks
 from gridpact.apps.web.data.forecast import ForecastHour
-from gridpact.apps.web.market.day import MarketDay
+from gridpact.apps.web.market.day import Exchange, MarketDay
+from gridpact.apps.web.market.details import Details
 from gridpact.apps.web.market.grid import compute_power_w
 from gridpact.apps.web.market.privacy import Step
 from gridpact.apps.web.market.reader import Curves
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import CarbonRules, Side
 from gridpact.core.text.translation import Translator
-from gridpact.core.units import MICRO_PER_CENT, WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_HOUR, WH_PER_KWH
 
 Series = Sequence[tuple[int, int, float | None]]
 """The start, end and value of each slot; None leaves a gap."""
@@ -137,7 +139,7 @@ def plot_carbon(
 
 def plot_energy(day: MarketDay, translator: Translator, height: int) -> Plot:
     """Draw the members' consumption with its shared part, and their feed-in."""
-    imports, shared, exports = (
+    lines = (
         _trace_slots(
             (slot.start_s, slot.end_s, compute_power_w(getattr(slot, name), slot) / 1000)
             for slot in day.measured
@@ -148,6 +150,61 @@ def plot_energy(day: MarketDay, translator: Translator, height: int) -> Plot:
         "Consumption and feed-in over the day. {energy} were shared.",
         energy=translator.format_energy(day.shared_wh, 1),
     )
+    return _plot_supply(day, description, lines, translator, height)
+
+
+def plot_details(day: MarketDay, details: Details, translator: Translator) -> dict[str, Plot]:
+    """Draw the charts of the market's own cards, by the name of the card."""
+    plots = {}
+    if details.stages:
+        text = translator.gettext("Traded power over the day, by stage of the auction.")
+        stages = [(row.slot, row[1:]) for row in details.stages]
+        plots["stages"] = _plot_bars(day, text, stages, ("community", "out", "grid"), translator)
+    if details.moved:
+        text = translator.gettext("Charging and discharging of the batteries over the day.")
+        moved = [(row.slot, (row.charged_wh, -row.discharged_wh)) for row in details.moved]
+        plots["moved"] = _plot_bars(day, text, moved, ("solar", "community"), translator)
+    if details.requests:
+        text = translator.gettext("Requested, offered and traded power over the day.")
+        lines = (
+            _trace_slots(
+                (row.slot.start_s, row.slot.end_s, _to_kw(get_wh(row), row.slot))
+                for row in details.requests
+            )
+            for get_wh in map(attrgetter, ("requested_wh", "slot.energy_wh", "offered_wh"))
+        )
+        plots["requests"] = _plot_supply(day, text, lines, translator, SMALL)
+    return plots
+
+
+def _plot_bars(
+    day: MarketDay,
+    description: str,
+    rows: Sequence[tuple[Exchange, Sequence[int]]],
+    colours: Sequence[str],
+    translator: Translator,
+) -> Plot:
+    """Draw each slot's energies as a stack of mean powers."""
+    stacks = {slot: [_to_kw(wh, slot) for wh in energies_wh] for slot, energies_wh in rows}
+    low = min(sum(kw for kw in stack if kw < 0) for stack in stacks.values())
+    high = max(sum(kw for kw in stack if kw > 0) for stack in stacks.values())
+    plot = _plot_day(day, description, "kW", low, high, translator, SMALL)
+    plot.is_mirrored = True
+    for (start_s, end_s, *_), stack in stacks.items():
+        parts = [(kw, f"f-{colour}") for kw, colour in zip(stack, colours, strict=True)]
+        plot.add_stack((start_s + end_s) / 2, parts, width=0.8 * (end_s - start_s))
+    return plot
+
+
+def _plot_supply(
+    day: MarketDay,
+    description: str,
+    lines: Iterable[list[Point]],
+    translator: Translator,
+    height: int,
+) -> Plot:
+    """Draw three lines in kW: the demand, the part of it that members met, and their supply."""
+    imports, shared, exports = lines
     plot = _plot_day(
         day, description, "kW", 0, max(y for _, y in imports + exports), translator, height
     )
@@ -234,6 +291,10 @@ def _trace_steps(steps: Iterable[Step]) -> list[Point]:
         start = points[-1][0] if points else 0
         points += [(x, price / MICRO_PER_CENT) for x in (start, start + energy_wh / WH_PER_KWH)]
     return points
+
+
+def _to_kw(energy_wh: int, slot: Exchange) -> float:
+    return energy_wh / WH_PER_KWH * SECONDS_PER_HOUR / (slot.end_s - slot.start_s)
 
 
 def _to_cents(price_micro_per_kwh: int | None) -> float | None:

@@ -16,10 +16,13 @@ from gridpact.apps.web.market.map.canvas import write_path
 from gridpact.apps.web.market.map.drawing import MapView, draw_slot, format_loading, format_power
 from gridpact.apps.web.market.reader import MarketState
 from gridpact.apps.web.request_context import RequestContext
+from gridpact.community.views.contracts.savings import add_vat
 from gridpact.community.views.energy.types import Slot
+from gridpact.core.model import FeePayer, Side
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.rules.grid_limits import Congestion
+from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 
 
 class Figure(NamedTuple):
@@ -94,6 +97,7 @@ def _compose(state: MarketState, context: RequestContext) -> Page:
     if len(cards) == 1:
         heights[cards[0]] = charts.MEDIUM
     if day is not None:
+        plots |= charts.plot_details(day, state.details, translator)
         if has_energy and "energy" in cards:
             plots["energy"] = charts.plot_energy(day, translator, heights["energy"])
         if has_prices:
@@ -116,7 +120,7 @@ def _compose(state: MarketState, context: RequestContext) -> Page:
 def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -> list[Figure]:
     translator = context.translator
     current, is_today = find_current_slot(day, context.now), day.day == context.today
-    figures = [_describe_price(day, context)] if day.tariffs else []
+    figures = [_describe_price(state, day, context)] if day.tariffs else []
 
     energy = translator.format_fraction(day.shared_wh, 1000, 0 if day.shared_wh >= 100_000 else 1)
     if import_wh := sum(slot.import_wh for slot in day.measured):
@@ -198,7 +202,7 @@ def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -
     return figures[:4]
 
 
-def _describe_price(day: MarketDay, context: RequestContext) -> Figure:
+def _describe_price(state: MarketState, day: MarketDay, context: RequestContext) -> Figure:
     """Return the price of the latest slot, or the day's mean price if that slot has none."""
     translator = context.translator
     unit, now_s = get_price_unit(context.site.currency), context.now.timestamp()
@@ -221,10 +225,15 @@ def _describe_price(day: MarketDay, context: RequestContext) -> Figure:
     price = translator.format_fraction(
         turnover, sum(s.energy_wh for s in priced) * MICRO_PER_CENT, 1
     )
-    fee = day.tariffs[priced[-1].start_s].network_fee_micro_per_kwh
+    tariff = day.tariffs[priced[-1].start_s]
+    payer = getattr(state.market.rules, "fee_payer", FeePayer.BUYER)
+    fee = fee_micro_per_kwh(payer, Side.BID, tariff)
+    office = context.folder.community
+    vat_permille = office.read().office.settings.get_vat_permille(day.day) if office else 0
+    full = add_vat(turnover // sum(slot.energy_wh for slot in priced) + fee, vat_permille)
     note = translator.gettext(
-        "Network fee: {price} {unit}",
-        price=translator.format_fraction(fee, MICRO_PER_CENT, 1),
+        "{price} {unit} with all charges",
+        price=translator.format_fraction(full, MICRO_PER_CENT, 1),
         unit=unit,
     )
     return Figure(label, price, unit, note)

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from gridpact.community.views.energy.public_sums import MEMBERS_MIN
+from gridpact.community.views.energy.types import Slot
 from gridpact.core.units import MICRO_PER_CENT
 
 ELSEWHERE = ""
@@ -33,6 +34,8 @@ class Quote(NamedTuple):
     price_micro_per_kwh: int
     energy_wh: int
     traded_wh: int
+    second_stage_wh: int = 0
+    """The part of `traded_wh` from the auction's second stage."""
 
 
 def find_street(address: str) -> str:
@@ -81,20 +84,38 @@ def group_by_street(
     return {**groups, ELSEWHERE: rest} if is_large(rest) else None
 
 
-def merge_quotes(quotes: Iterable[Quote]) -> list[Step]:
+def has_anonymous_rest(public: Iterable[Slot], members: Mapping[int, Mapping[str, Slot]]) -> bool:
+    """Return whether a rounded figure of a whole day may be shown beside its public slots.
+
+    Their difference describes the hidden slots. These need enough members, unless their energy is
+    lost in the rounding, as that of the first plants at dawn is.
+    """
+    shown_wh = {slot.start_s: slot.bought_wh for slot in public if slot.bought_wh}
+    hidden = [pair for s, slots in members.items() if s not in shown_wh for pair in slots.items()]
+    if 100 * sum(slot.bought_wh for _, slot in hidden) <= sum(shown_wh.values()):
+        return True
+    buyers = {member for member, slot in hidden if slot.bought_wh}
+    sellers = {member for member, slot in hidden if slot.sold_wh}
+    return is_anonymous(buyers) and is_anonymous(sellers)
+
+
+def merge_quotes(quotes: Iterable[Quote], *, by_stage: bool = False) -> list[Step]:
     """Merge one side's orders, best first, into steps; empty if one to four members traded.
 
     Traded and untraded energy never share a step, because the traded total is public and would cut
-    a piece off it. Untraded energy of too few members is left out.
+    a piece off it. With `by_stage`, the same holds for the auction's stages. Untraded energy of too
+    few members is left out.
     """
-    traded, untraded = [], []
-    for member, price, energy_wh, traded_wh in quotes:
-        traded.append((member, Step(price, traded_wh)))
+    traded, second, untraded = [], [], []
+    for member, price, energy_wh, traded_wh, second_stage_wh in quotes:
+        second_wh = second_stage_wh if by_stage else 0
+        traded.append((member, Step(price, traded_wh - second_wh)))
+        second.append((member, Step(price, second_wh)))
         untraded.append((member, Step(price, energy_wh - traded_wh)))
     steps = _merge_parts(traded)
     if not steps and any(part.energy_wh for _, part in traded):
         return []
-    return steps + _merge_parts(untraded)
+    return steps + _merge_parts(second) + _merge_parts(untraded)
 
 
 def _merge_parts(parts: Iterable[tuple[str, Step]]) -> list[Step]:

@@ -20,8 +20,9 @@ from gridpact.apps.web.market.day import (
     locate_day,
     read_slot_states,
 )
+from gridpact.apps.web.market.details import Details, DetailsReader
 from gridpact.apps.web.market.grid import Grid, GridSlot, Home
-from gridpact.apps.web.market.privacy import Step, find_street, merge_quotes
+from gridpact.apps.web.market.privacy import Step, find_street
 from gridpact.community.views.energy.day_source import read_memberships
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.errors import InputError
@@ -87,6 +88,7 @@ class MarketState:
     recent_members: int = 0
     """Number of members that took part on the days of `recent`."""
     congestion: list[Congestion] = field(default_factory=list)
+    details: Details = field(default_factory=Details)
     pages: dict[object, object] = field(default_factory=dict)
     """Charts and maps by language, which expire with this state."""
 
@@ -101,6 +103,7 @@ class MarketReader:
         self._auctions: dict[int, Auction] = {}
         self._grid: tuple[Mapping[str, Home], Grid | None] = {}, None
         self._grid_slot: GridSlot | None = None
+        self._details = DetailsReader(folder)
 
     def read(self, now: datetime) -> MarketState:
         """Return the current state. While one visitor waits for it, the others get the last one."""
@@ -185,6 +188,7 @@ class MarketReader:
             traded[::-1],
             expected.hours if expected else (),
             congestion=congestion,
+            details=self._details.read(day, slots, self._auctions, homes, now_s),
         )
 
     def _count_members(self, homes: Mapping[str, Home], first: date, last: date = date.max) -> int:
@@ -224,15 +228,16 @@ class MarketReader:
             market = view.genesis.markets[0]
             terms = get_terms(view, market.market, min(slots))
             cleared = {s: slot for s, slot in slots.items() if slot.phase >= Phase.CLEARED}
+            private = {s for s, slot in cleared.items() if slot.traded_wh and not is_complete}
             self._auctions = {
                 s: self._auctions.get(s) or read_auction(view, market.market, s, list(homes))
-                for s, slot in cleared.items()
-                if slot.traded_wh and not is_complete
+                for s in cleared
+                if s in private or market.mechanism == "requests"
             }
-            hidden = {s for s, auction in self._auctions.items() if not auction.is_public}
+            hidden = {s for s in private if not self._auctions[s].is_public}
             unpriced = hidden
             if market.mechanism in MARGINAL_PRICING and not is_complete:
-                unpriced = set(self._auctions)
+                unpriced = private
             for start_s, slot in cleared.items():
                 energy_wh = 0 if start_s in hidden else slot.traded_wh
                 price = (
@@ -251,11 +256,11 @@ class MarketReader:
         measured = (
             history.read_public_slots(day) if is_complete or not (is_from_files or is_final) else []
         )
-        if measured and self._auctions:
+        if measured and private:
             members = history.read_members_slots(day)
             measured = [
                 hide_deviations(slot, self._auctions[slot.start_s], members[slot.start_s])
-                if slot.start_s in self._auctions.keys() - hidden
+                if slot.start_s in private - hidden
                 else slot
                 for slot in measured
             ]
@@ -278,15 +283,7 @@ class MarketReader:
             auction = read_auction(
                 view, view.genesis.markets[0].market, result.start_s, list(homes)
             )
-        if self._folder.is_demo:
-            steps = {
-                side: [Step(quote.price_micro_per_kwh, quote.energy_wh) for quote in quotes]
-                for side, quotes in auction.quotes.items()
-            }
-        elif auction.is_public or not auction.trades:
-            steps = {side: merge_quotes(quotes) for side, quotes in auction.quotes.items()}
-        else:
-            return None  # The other side's steps would add up to the few members' total.
+        steps = auction.list_steps(is_merged=not self._folder.is_demo)
         return Curves(result, steps, not self._folder.is_demo) if any(steps.values()) else None
 
     def _read_grid(

@@ -9,6 +9,7 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
 from litestar.response import Redirect
 
+from gridpact.apps.web.data.validators import label_validator
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.market.band import describe_band
 from gridpact.apps.web.market.community import read_cards, save_consent
@@ -32,7 +33,13 @@ def show_market(request: WebRequest, block: FromQuery[int] = 0) -> Response[Any]
     is_wanted = "x-refresh" not in request.headers and (context.account or not folder.is_demo)
     community = read_cards(context) if folder.community is not None and is_wanted else None
     return render(
-        request, "market/index.html", state=state, page=page, band=band, community=community
+        request,
+        "market/index.html",
+        state=state,
+        page=page,
+        band=band,
+        community=community,
+        label_validator=label_validator,
     )
 
 

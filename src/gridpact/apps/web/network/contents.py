@@ -17,9 +17,11 @@ from gridpact.node.storage.store import LedgerStore
 
 CACHED_BLOCKS = 1000
 _CATEGORIES = (
+    # A sharing community has barriers too, but no market.
+    (Message("Pending changes applied"), "BARRIER"),
     (
         Message("Market phases"),
-        "BARRIER PHASE CLEARING BLOCK_PROPOSAL SLOT_QUOTES CURTAILMENT LINE_FAULT",
+        "PHASE CLEARING BLOCK_PROPOSAL SLOT_QUOTES CURTAILMENT LINE_FAULT",
     ),
     (
         Message("Orders"),

@@ -6,11 +6,9 @@ from datetime import datetime
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, NamedTuple
 
-import msgspec
-
+from gridpact.apps.web.data.validators import read_signers
 from gridpact.apps.web.network.contents import CACHED_BLOCKS
 from gridpact.apps.web.network.topics import Subject, Topic, describe_topic, read_topic
-from gridpact.consensus.pbft.certificates import read_proof
 from gridpact.ledger.kernel.blocks import Record, record_hash
 
 if TYPE_CHECKING:
@@ -80,16 +78,3 @@ def _read_filled_records(store: LedgerStore) -> Iterator[Record]:
         if (record := store.record(height)).transactions:
             transactions += record.transactions
             yield record
-
-
-def read_signers(store: LedgerStore, height: int) -> frozenset[str]:
-    """Return the validators in a block's stored commit proof, without verifying it.
-
-    A node stores the first signatures that form a quorum, so an absent validator may have signed
-    too. Raft has no signatures, and CometBFT keeps them outside the ledger.
-    """
-    try:
-        certificate = read_proof(store.decision_proof(height)).certificate
-    except (msgspec.MsgspecError, UnicodeDecodeError):
-        return frozenset()
-    return frozenset(name for name, _ in certificate.signatures)

@@ -8,10 +8,11 @@ from functools import cached_property
 from itertools import accumulate
 from typing import Literal, NamedTuple
 
+from gridpact.apps.web.data.validators import label_validator, rank_validator
 from gridpact.consensus.dpos.hardened.queue import BANNED_ELECTIONS
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.state_machine import Finality
-from gridpact.core.text.translation import Message, verbatim
+from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.devnet import find_engine
@@ -19,14 +20,6 @@ from gridpact.node.membership.quorum import compute_quorum_weight
 from gridpact.node.rpc.messages import NodeState, PeerStatus
 from gridpact.operations.view import StoreView
 
-LABELS = {
-    "operator": Message("Office"),
-    "utility": Message("Utility", context="validator"),
-    "town": Message("Town", context="validator"),
-    "cooperative": Message("Cooperative", context="validator"),
-    "bank": Message("Bank", context="validator"),
-}
-"""The validator ids that have a translated name and a drawing, in the order of the page."""
 State = Literal["online", "silent", "offline", "unknown"]
 
 
@@ -136,16 +129,6 @@ class ValidatorSet:
     @property
     def _online_weights(self) -> list[int]:
         return [member.weight for member in self.members if member.state == "online"]
-
-
-def label_validator(name: str) -> Message:
-    """Return the translated name of a validator; most have only their id."""
-    return LABELS.get(name) or verbatim(name)
-
-
-def rank_validator(name: str) -> tuple[int, int, str]:
-    """Return the sort key of a validator, by which `validator-10` follows `validator-9`."""
-    return [*LABELS, name].index(name), len(name), name
 
 
 def list_bans(node: NodeState | None) -> list[Ban]:

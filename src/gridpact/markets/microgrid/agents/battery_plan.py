@@ -20,6 +20,7 @@ from gridpact.markets.microgrid.agents.bids import compute_content_change_uwh
 from gridpact.markets.microgrid.agents.solver_duty import read_bids
 from gridpact.markets.microgrid.bargaining import rank_clearing, summarize_clearing
 from gridpact.markets.microgrid.settings import NO_STORAGE
+from gridpact.node.storage.rows import StoredTransaction
 from gridpact.operations.agents.battery import BatteryReport
 from gridpact.operations.view import StoreView
 
@@ -42,6 +43,15 @@ class BatteryPlan(NamedTuple):
     """The corners of the curve in chronological order, starting now."""
     agreed_until_s: int
     """End of the last cleared slot, or now. The levels after it are only expected."""
+
+
+class RecordedClearing(NamedTuple):
+    """An accepted clearing, with its proposer and its block."""
+
+    body: ProposeClearing
+    certificate: Certificate
+    sender: str
+    height: int
 
 
 def read_battery_plan(
@@ -123,9 +133,9 @@ def _read_expected_changes(
     """Return the changes of content that a slot's clearing plans for the later slots."""
     from gridpact.markets.microgrid.exact import plan_of  # It loads NumPy.
 
-    if (clearing := _find_clearing(view, start_s)) is None:
+    if (clearing := find_clearing(view, start_s)) is None:
         return {}
-    market, (body, certificate) = view.genesis.markets[0], clearing
+    market, (body, certificate, *_) = view.genesis.markets[0], clearing
     bids = read_bids(view, market.market, start_s)
     owners, periods = (
         [name for name in bids if name not in body.left_out],
@@ -142,28 +152,33 @@ def _read_expected_changes(
     }
 
 
-def _find_clearing(view: StoreView, start_s: int) -> tuple[ProposeClearing, Certificate] | None:
+def find_clearing(view: StoreView, start_s: int) -> RecordedClearing | None:
     """Return the winning clearing of a slot; None if its payload is not stored."""
     proposals = [
-        (body, open_payload(Certificate, sealed))
-        for body, sealed in _list_recent_proposals(view, start_s)
-        if body.slot_start_s == start_s and sealed is not None
+        RecordedClearing(
+            body,
+            open_payload(Certificate, row.sealed),
+            decode(Envelope, row.envelope).sender,
+            row.height,
+        )
+        for body, row in _list_recent_proposals(view, start_s)
+        if body.slot_start_s == start_s and row.sealed is not None
     ]
     return min(
         proposals,
-        key=lambda pair: rank_clearing(summarize_clearing(pair[0], pair[1], [])),
+        key=lambda item: rank_clearing(summarize_clearing(item.body, item.certificate, [])),
         default=None,
     )
 
 
 def _list_recent_proposals(
     view: StoreView, start_s: int
-) -> list[tuple[ProposeClearing, bytes | None]]:
-    """Return accepted clearings with their sealed payloads, back to those before a slot."""
+) -> list[tuple[ProposeClearing, StoredTransaction]]:
+    """Return accepted clearings with their transactions, back to those before a slot."""
     height, proposals = view.store.height(), []
     for depth in _SEARCH_DEPTHS:
         proposals = [
-            (decode(ProposeClearing, decode(Envelope, row.envelope).public), row.sealed)
+            (decode(ProposeClearing, decode(Envelope, row.envelope).public), row)
             for row in view.store.accepted_of_kinds([Kind.CLEARING], height - depth)
         ]
         # All proposals for a slot come after those for the slot before it.

@@ -9,15 +9,16 @@ from tests.support.node_runs import advance, at
 from tests.support.trading_community import admit, day, init
 from tests.unit.apps.web.member.member_client import browse
 
+from gridpact.apps.web.data.validators import read_signers
 from gridpact.apps.web.network import page, topics
 from gridpact.apps.web.network.readings import read_reading_days
-from gridpact.apps.web.network.stories import read_signers
 from gridpact.apps.web.network.topics import Subject, read_topic
 from gridpact.community.actions.roster import office_agents
 from gridpact.community.office import KEY, LEDGER
 from gridpact.community.views.anchoring import AnchorStatus, Contact
 from gridpact.consensus.pbft.certificates import proof_bytes
 from gridpact.consensus.pbft.messages import Certificate, Proof
+from gridpact.consensus.sdbft.certificates import certificate_bytes
 from gridpact.core.model import SlotState
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.node.signer.keyfile import unlock
@@ -96,7 +97,9 @@ def test_the_days_of_a_sharing_community_end_after_its_last_import(visitor):
 
 def test_signers_come_from_the_stored_proof():
     certificate = Certificate(0, 1, bytes(32), b"x", "a", [("a", b"1"), ("c", b"2")])
-    for proof, signers in ((proof_bytes(Proof(certificate, [])), {"a", "c"}), (b"", set())):
+    pbft = proof_bytes(Proof(certificate, []))
+    sdbft = certificate_bytes(Mock(height=1, turn=0, approvals=[("b", b"1")]), bytes(32))
+    for proof, signers in ((pbft, {"a", "c"}), (sdbft, {"b"}), (b"", set())):
         assert read_signers(Mock(**{"decision_proof.return_value": proof}), 1) == signers
 
 

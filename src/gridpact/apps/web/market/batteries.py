@@ -1,0 +1,45 @@
+"""The load that members' planning batteries have moved, by their reported state of charge."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from gridpact.apps.web.market.day import Exchange
+from gridpact.apps.web.market.privacy import is_anonymous
+from gridpact.community.membership.battery_plans import find_planned_battery
+from gridpact.community.membership.battery_reports import list_battery_reports
+from gridpact.operations.agents.battery_history import measure_battery_wh
+from gridpact.operations.view import LedgerView
+
+
+class MovedLoad(NamedTuple):
+    """The energy that batteries took and gave in a slot; 0 where it is hidden."""
+
+    slot: Exchange
+    charged_wh: int
+    discharged_wh: int
+
+
+def read_moved_load(
+    folder: Path,
+    view: LedgerView,
+    members: Iterable[str],
+    slots: Sequence[Exchange],
+    *,
+    is_complete: bool,
+) -> list[MovedLoad]:
+    """Add up the batteries that have reported around each slot."""
+    batteries = [
+        (battery, list_battery_reports(folder, member))
+        for member in members
+        if (battery := find_planned_battery(folder, view, member))
+    ]
+    rows = []
+    for slot in slots:
+        changes_wh = [measure_battery_wh(*own, slot.start_s, slot.end_s) or 0 for own in batteries]
+        sides = [wh for wh in changes_wh if wh > 0], [-wh for wh in changes_wh if wh < 0]
+        sums_wh = (sum(side) if is_complete or is_anonymous(side) else 0 for side in sides)
+        rows.append(MovedLoad(slot, *sums_wh))
+    return rows

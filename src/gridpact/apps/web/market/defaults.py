@@ -1,0 +1,77 @@
+"""The fulfilment of a final day's bilateral contracts, and the members in default."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from datetime import date
+from typing import NamedTuple
+
+from gridpact.apps.web.market.privacy import is_anonymous
+from gridpact.community.views.elections import read_vote
+from gridpact.ledger.rules.fulfilment import Fulfilment, RoundResult, fulfilment_key
+from gridpact.operations.view import LedgerView
+
+
+class Defaulter(NamedTuple):
+    """An invented member that fell short of its contracts."""
+
+    name: str
+    missing_wh: int
+    penalty_nano: int
+    """Its damages and its fine."""
+    result: RoundResult
+    backed: str
+    """The validator for which its conduct counts; empty if there is none."""
+
+
+class Defaults(NamedTuple):
+    """A day's fulfilment in whole percent, since the public slots could be taken from a total."""
+
+    day: date
+    supplied_percent: int | None
+    """Share of the sold energy that sellers fed in; None if it is hidden."""
+    consumed_percent: int | None
+    defaulters: Sequence[Defaulter] = ()
+    """The largest shortfall first; empty in a real community."""
+
+
+def read_defaults(
+    view: LedgerView, day: date, names: Mapping[str, str], *, is_complete: bool
+) -> Defaults | None:
+    """Return the fulfilment of a final day; None if it had no contracts."""
+    market = view.genesis.markets[0].market
+    results, defaulters = [], []
+    for member, name in names.items():
+        record = view.get(fulfilment_key(member, market, day.isoformat()), Fulfilment)
+        if record is None or record.result is None:
+            continue
+        if not is_complete and (
+            record.result.restored_micro or record != record.undo_corrections()
+        ):
+            return Defaults(day, None, None)  # Two versions of a day can differ by one member.
+        results.append(record.result)
+        own = [item for item in record.shortfalls if item.debtor == member]
+        if is_complete and (missing_wh := sum(item.missing_wh - item.excused_wh for item in own)):
+            penalty_nano = record.due.fine_nano + sum(item.due_nano for item in own)
+            backed = read_vote(view, member).backed
+            defaulters.append(Defaulter(name, missing_wh, penalty_nano, record.result, backed))
+    if not results:
+        return None
+    defaulters.sort(key=lambda defaulter: -defaulter.missing_wh)
+    sales = [(result.sold_wh, result.supplied_wh) for result in results]
+    purchases = [(result.bought_wh, result.consumed_wh) for result in results]
+    if not (is_complete or (_is_public(sales) and _is_public(purchases))):
+        return Defaults(day, None, None)
+    return Defaults(day, _compute_percent(sales), _compute_percent(purchases), defaulters)
+
+
+def _is_public(energies_wh: Collection[tuple[int, int]]) -> bool:
+    """Return whether both the fulfilled and the missing energy belong to enough members."""
+    fulfilled = [kept_wh for _, kept_wh in energies_wh if kept_wh]
+    missing = [due_wh - kept_wh for due_wh, kept_wh in energies_wh if due_wh > kept_wh]
+    return is_anonymous(fulfilled) and is_anonymous(missing)
+
+
+def _compute_percent(energies_wh: Collection[tuple[int, int]]) -> int | None:
+    contracted_wh = sum(wh for wh, _ in energies_wh)
+    return 100 * sum(wh for _, wh in energies_wh) // contracted_wh if contracted_wh else None
