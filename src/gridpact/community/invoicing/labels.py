@@ -8,8 +8,12 @@ from __future__ import annotations
 from fractions import Fraction
 from typing import TYPE_CHECKING, Literal
 
+from msgspec import UNSET
+
 from gridpact.community.invoicing.references import is_share_reference
+from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Energy, Message, Translator
+from gridpact.core.units import MICRO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -190,7 +194,10 @@ def summarize(document: Document, translator: Translator) -> list[str]:
     if share == 100 and shared_wh < total_wh:
         share = 99
     elsewhere_cents, compared_cents = document.elsewhere_cents, document.compared_cents
-    extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - compared_cents
+    extra_cents = 0
+    # A document that was issued with a comparison before fees is always drawn with it.
+    if elsewhere_cents is not None and document.network_fee_micro_per_kwh is UNSET:
+        extra_cents = elsewhere_cents - compared_cents
     amount = translator.format_cents(abs(extra_cents))
     # Beside grid energy, the usual sentence on "this energy" would seem to cover all of it.
     sentences = list(summary(document, 0 if document.has_grid_energy else extra_cents, amount))
@@ -209,6 +216,7 @@ def summarize(document: Document, translator: Translator) -> list[str]:
             or any(not (line.is_energy or line.is_fee) for line in document.lines)
             else Message("This comparison leaves out the fees of {amount}.", amount=fees)
         )
+    sentences += _state_figures(document, translator)
     if document.rehearsal:
         sentences.insert(0, REHEARSAL)
     if share is not None and not document.cancels and not document.organiser:
@@ -218,6 +226,33 @@ def summarize(document: Document, translator: Translator) -> list[str]:
             else Message("{share}% of your feed-in went to the community.", share=share)
         )
     return list(map(translator.render, sentences))
+
+
+def _state_figures(document: Document, translator: Translator) -> Iterator[Message]:
+    """State the saving after fees and the price with all charges, as the member's pages do."""
+    fee = document.network_fee_micro_per_kwh
+    if fee is UNSET or document.cancels or document.elsewhere_cents is None:
+        return
+    if (saved_cents := document.saved_cents) is not None:
+        amount = translator.format_cents(abs(saved_cents))
+        if saved_cents < 0:
+            yield Message("After fees, the community cost you *{amount} extra*.", amount=amount)
+        elif document.organiser:  # The organiser's fees are on an invoice of their own.
+            yield Message("With this seller, you saved *{amount}*.", amount=amount)
+        else:
+            yield Message("You saved *{amount}* after fees.", amount=amount)
+        if any(map(document.is_correction, document.lines)):
+            yield Message("This includes the corrections.")
+        if document.other_saved_cents:
+            total = translator.format_cents(saved_cents + document.other_saved_cents)
+            yield Message("Saved on all documents of this period: *{amount}*.", amount=total)
+    energy_wh, cost_nano = document.sum_purchases(fee)
+    if document.kind == "invoice" and energy_wh > 0:
+        yield Message(
+            "Neighbours' energy cost {price} {unit} with all charges.",
+            price=translator.format_fraction(cost_nano // energy_wh, MICRO_PER_CENT, 1),
+            unit=get_price_unit(document.currency),
+        )
 
 
 def _summarize_invoice(document: Document, extra_cents: int, amount: str) -> Iterator[Message]:

@@ -151,6 +151,11 @@ class Line:
         return self.type in ("recurring-fee", "one-off-fee")
 
     @property
+    def is_due_anyway(self) -> bool:
+        """Whether the member would have this row without the community too."""
+        return self.type in ("grid-energy", "network-fee")
+
+    @property
     def is_on_ledger(self) -> bool:
         """Whether the line adds up lines of the ledger's bill."""
         return not (self.is_fee or self.adjustment)
@@ -309,6 +314,13 @@ class Document:
     """Holder of the community's bank account, if the bank has another name than the community's."""
     payout_file: bool | UnsetType = UNSET
     """Set if it was issued while payouts went into Swiss files, so that none is made by hand."""
+    network_fee_micro_per_kwh: int | UnsetType = UNSET
+    """The mean network fee on the period's energy, with VAT, whoever bills it.
+
+    If it is set, the document states its price with all charges and its saving after fees.
+    """
+    other_saved_cents: int | UnsetType = UNSET
+    """The saving after fees on the member's other documents of the period."""
 
     def is_correction(self, line: Line) -> bool:
         """Return whether a line changes what an earlier document has billed."""
@@ -452,6 +464,26 @@ class Document:
                 for line in counted
             ]
         return sum(total.net_cents + total.vat_cents for total in _sum_by_vat(lines))
+
+    @property
+    def saved_cents(self) -> int | None:
+        """The member's saving after fees; None if corrections make it depend on other documents."""
+        has_lump_sum = any(line.adjustment and line.is_supply for line in self.lines)
+        if has_lump_sum or (self.energy_wh and self.elsewhere_cents is None):
+            return None
+        counted = replace(self, lines=tuple(line for line in self.lines if not line.is_due_anyway))
+        return self.sign * ((self.elsewhere_cents or 0) - counted.total_cents)
+
+    def sum_purchases(self, network_fee_micro_per_kwh: int) -> tuple[int, int]:
+        """Return the period's Wh from members, and their cost in nano with VAT and network fee."""
+        lines = [line for line in self.lines if line.is_energy and not self.is_correction(line)]
+        energy_wh = sum(line.energy_wh for line in lines)
+        # Amounts in cents would distort the price of a few kWh.
+        gross_pico = sum(
+            line.quantity_milli * line.price_micro * (1000 + line.vat.rate_permille)
+            for line in lines
+        )
+        return energy_wh, floor_divide(gross_pico, 1000) + energy_wh * network_fee_micro_per_kwh
 
     @property
     def owed_cents(self) -> int:

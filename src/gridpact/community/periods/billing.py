@@ -222,6 +222,8 @@ class Writer:
         )
         energy_wh = sum(line.energy_wh for line in lines)
         comparison_notes = self._note_comparisons(kind, compared) if energy_wh > 0 else []
+        own = [(part.energy_wh, part.prices) for part in compared if part.day >= self.first_day]
+        fee = average_network_fee(own) if kind == "invoice" else 0
         collects = kind == "invoice" and self.sepa and self.community.creditor_id
         has_other_holder = self.account_holder not in ("", self.community.name)
         pair = (self.community, member.party)
@@ -257,6 +259,7 @@ class Writer:
             qr_iban=(self.qr_bill and self.qr_iban) or UNSET,
             payout_file=self.payout_file or UNSET,
             community_holder=self.account_holder if has_other_holder else UNSET,
+            network_fee_micro_per_kwh=fee if energy_wh > 0 else UNSET,
         )
 
     def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
@@ -299,6 +302,13 @@ class Writer:
             price=format_price(prices.retail),
             network_fee=format_price(prices.network_fee),
         )
+
+
+def average_network_fee(parts: Sequence[tuple[int, Comparison]]) -> int:
+    """Return the mean network fee of pairs of Wh and prices; 0 without energy."""
+    total_wh = sum(energy_wh for energy_wh, _ in parts)
+    fees_nano = sum(energy_wh * prices.network_fee for energy_wh, prices in parts)
+    return fees_nano // total_wh if total_wh > 0 else 0
 
 
 def price_elsewhere(kind: Kind, compared: Sequence[ComparedEnergy]) -> int:

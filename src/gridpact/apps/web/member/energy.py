@@ -9,10 +9,12 @@ from typing import NamedTuple
 from gridpact.apps.web.charts.plot import Plot
 from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
+from gridpact.apps.web.member.prices import read_charges
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
 from gridpact.community.views.summary.types import Saving
+from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
 
@@ -42,6 +44,7 @@ class Split(NamedTuple):
     time: datetime | None
     """End of the slot; None for a whole day."""
     price_micro_per_kwh: int | None
+    """The price between neighbours, on the basis of `PeriodView`."""
     is_estimated: bool
 
 
@@ -66,6 +69,17 @@ class PeriodView(NamedTuple):
     """The saving after fees if the period has invoices, or else before; None without an office."""
     uninvoiced: Saving | None
     """The saving before fees on the days that a saving after fees leaves out, if there are any."""
+    price_micro_per_kwh: int | None
+    """The mean price of energy from neighbours, with VAT and the network fee."""
+    sale_price_micro_per_kwh: int | None
+    """The mean price that the member received from neighbours, without VAT."""
+    latest_year: tuple[int, Saving] | None
+    """For a year in a community, the result of `MoneyView.sum_latest_year`."""
+
+
+class _Prices(NamedTuple):
+    purchase: int | None
+    sale: int | None
 
 
 class EnergyReader:
@@ -100,12 +114,16 @@ class EnergyReader:
             length_s = slot.end_s - slot.start_s
             if now.timestamp() <= slot.end_s + LIVE_SLOTS * length_s:
                 end = datetime.fromtimestamp(slot.end_s, now.tzinfo)
-                split = _split(sum_slots([slot]), day, length_s)._replace(time=end)
+                totals = sum_slots([slot])
+                prices = self._compute_prices(totals, day, None)
+                split = _split(totals, day, length_s, prices)._replace(time=end)
                 return split._replace(shares=[]) if day in self._device_days else split
         if self._settled is None:
             return None
         day = self._settled[1]
-        return _split(self._history.sum_member(self._member, day, day), day, SECONDS_PER_HOUR)
+        totals = self._history.sum_member(self._member, day, day)
+        saving, _ = self._read_savings(Period("day", day), {day: totals})
+        return _split(totals, day, SECONDS_PER_HOUR, self._compute_prices(totals, day, saving))
 
     def read_period(self, length: Length, day: date | None) -> PeriodView | None:
         """Return a period, by default the last settled one; None before the first reading."""
@@ -133,10 +151,32 @@ class EnergyReader:
             totals.import_wh or totals.own_solar_wh
         )
         co2_ug = self._compute_grid_co2_ug(totals.sold_wh) if is_seller else totals.grid_co2_ug
-        savings = self._read_savings(period, days)
+        saving, uninvoiced = self._read_savings(period, days)
+        whole = saving + uninvoiced if saving and uninvoiced else saving
+        latest_year = None
+        if saving and days and length == "year":
+            money = context.community.read().money
+            latest_year = money.sum_latest_year(self._member, period.day.year)
         return PeriodView(
-            period, totals, plot, earlier, later, is_divided, estimated, is_seller, co2_ug, *savings
+            *(period, totals, plot, earlier, later, is_divided, estimated, is_seller, co2_ug),
+            saving,
+            uninvoiced,
+            *self._compute_prices(totals, max(days, default=period.day), whole),
+            latest_year,
         )
+
+    def _compute_prices(self, totals: Totals, day: date, saving: Saving | None) -> _Prices:
+        """Return the mean prices. A saving knows the charges as they were invoiced."""
+
+        def add_charges(side: Side, amount_nano: int, energy_wh: int) -> int | None:
+            if not energy_wh:
+                return None
+            return read_charges(self._context, day, side).add(amount_nano // energy_wh)
+
+        sale = add_charges(Side.OFFER, totals.earned_nano, totals.sold_wh)
+        if saving:
+            return _Prices(saving.price_micro_per_kwh, sale)
+        return _Prices(add_charges(Side.BID, totals.paid_nano, totals.bought_wh), sale)
 
     def _read_savings(
         self, period: Period, days: dict[date, Totals]
@@ -161,17 +201,15 @@ class EnergyReader:
         return round((g_per_kwh or 0) * energy_wh * _UG_PER_MG)
 
 
-def _split(totals: Totals, day: date, length_s: int) -> Split:
+def _split(totals: Totals, day: date, length_s: int, prices: _Prices) -> Split:
     """Split the import or export, whichever is larger, by source, as mean power over `length_s`."""
     parts = {
         "solar": totals.own_solar_wh,
         "community": totals.bought_wh,
         "grid": totals.grid_import_wh,
     }
-    amount_nano = totals.paid_nano
     if is_export := totals.export_wh > sum(parts.values()):
         parts = {"community": totals.sold_wh, "grid": totals.grid_export_wh}
-        amount_nano = totals.earned_nano
     total_wh, shares, left = sum(parts.values()), [], 0.0
     for source, energy_wh in parts.items():
         if energy_wh or source != "solar":
@@ -180,6 +218,6 @@ def _split(totals: Totals, day: date, length_s: int) -> Split:
                 Share(source, energy_wh * SECONDS_PER_HOUR // length_s, round(left, 1), width)
             )
             left += width
-    price = amount_nano // parts["community"] if parts["community"] else None
+    price = prices.sale if is_export else prices.purchase
     amount = total_wh * SECONDS_PER_HOUR // length_s
     return Split(amount, is_export, shares, day, None, price, bool(totals.estimated_days))

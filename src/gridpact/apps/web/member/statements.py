@@ -64,6 +64,8 @@ def show_statements(request: WebRequest) -> Response[str]:
         request,
         "member/statements.html",
         statements=statements,
+        year=int(year),
+        latest_year=context.community.read().money.sum_latest_year(context.member, int(year)),
         tabs=[(name, f"{PATH}?year={name}", None) for name in years],
         current=f"{PATH}?year={year}",
         sums=sum_open_amounts(context.community.read(), context.member),

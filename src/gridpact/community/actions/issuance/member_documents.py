@@ -96,4 +96,18 @@ def documents_of(
         documents.append(writer.write(member, "invoice", rows, (), (), settings.notes))
     for document in documents:
         check_draft(document, profile)
-    return documents
+    # A replacement is written without the others, and so are the invoices of contracts.
+    return documents if cancelled or settings.has_contracts else _add_other_savings(documents)
+
+
+def _add_other_savings(documents: list[Document]) -> list[Document]:
+    """Let each document that states a saving also state that of the whole period."""
+    savings = [cents for document in documents if (cents := document.saved_cents) is not None]
+    if len(savings) < len(documents):
+        return documents
+    return [
+        dataclasses.replace(document, other_saved_cents=sum(savings) - cents)
+        if document.elsewhere_cents is not None and cents != sum(savings)
+        else document
+        for document, cents in zip(documents, savings, strict=True)
+    ]

@@ -6,8 +6,12 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, NamedTuple
 
+from msgspec import UNSET
+
+from gridpact.community.periods.billing import average_network_fee
 from gridpact.community.tariffs.prices import get_grid_price
 from gridpact.community.views.summary.types import Saving
+from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT, PERMILLE
 
 if TYPE_CHECKING:
@@ -18,8 +22,6 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Document, Line
     from gridpact.community.tariffs.prices import Comparison, Prices
 
-_DUE_ANYWAY = ("grid-energy", "network-fee")
-"""The rows that a member would have without the community too."""
 _PRICE_STEP_MICRO = 1000
 """The precision of a price that is derived from a rounded total: a tenth of a cent."""
 
@@ -70,6 +72,10 @@ class Comparer(NamedTuple):
         counted = document if len(lines) == len(document.lines) else replace(document, lines=lines)
         sign, energy_cents = -1 if is_sale else 1, document.energy_cents
         used = [supply.prices for supply in supplies if supply.energy_wh]
+        if (fee := document.network_fee_micro_per_kwh) is UNSET:
+            own = (supply for supply in supplies if supply.first_day >= document.first_day)
+            fee = average_network_fee([(round(supply.energy_wh), supply.prices) for supply in own])
+        bought_wh, cost_nano = (0, 0) if is_sale else document.sum_purchases(fee)
         saving = Saving(
             sign * (elsewhere_cents - energy_cents),
             sign * (counted.total_cents - energy_cents),
@@ -77,6 +83,8 @@ class Comparer(NamedTuple):
             frozenset(prices.retail for prices in used if not is_sale),
             frozenset(prices.feed_in for prices in used if is_sale),
             frozenset(prices.network_fee for prices in used if not is_sale),
+            bought_wh,
+            cost_nano,
         )
         return saving, supplies
 
@@ -87,7 +95,7 @@ class Comparer(NamedTuple):
             is_invoice = document.kind == "invoice"
             price = self.prices.grid_import if is_invoice else self.prices.grid_export
             return not get_grid_price(price, line.last_day or document.last_day)
-        return line.type not in _DUE_ANYWAY
+        return not line.is_due_anyway
 
     def _split(self, document: Document, line: Line, *, is_sale: bool) -> Iterator[Supply]:
         """Divide a line where the comparison prices change, by the energy of the days."""
@@ -110,6 +118,26 @@ class Comparer(NamedTuple):
                 # A gift has no VAT, but the grid would have paid it.
                 rate_permille = self.get_sales_rate(first)
             yield Supply(first, last, is_sale, *amounts, rate_permille, self.own.apply(prices))
+
+
+def explain_saving(document: Document, saving: Saving) -> list[tuple[Message, int]]:
+    """Return the labelled cents that add up to the saving of a document's recipient."""
+    elsewhere_cents = saving.energy_cents + document.sign * document.energy_cents
+    if document.kind == "invoice":
+        fee_cents = round_cents(saving.cost_nano - document.sum_purchases(0)[1])
+        rows = [
+            (Message("The same energy from your supplier"), elsewhere_cents + fee_cents),
+            (Message("Network fee, which you still pay"), -fee_cents),
+            (Message("This invoice"), -document.total_cents),
+        ]
+    else:
+        rows = [
+            (Message("This credit note"), document.total_cents),
+            (Message("The same energy sold to the grid"), elsewhere_cents),
+        ]
+    rest_cents = saving.cents - sum(cents for _, cents in rows)
+    rows.append((Message("Its items that apply without the community too"), rest_cents))
+    return [(label, cents) for label, cents in rows if cents]
 
 
 def sum_corrected_vat_cents(corrections: Sequence[Supply], earlier: Sequence[Supply]) -> int:

@@ -17,6 +17,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import dues, entries_of, read_owners
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.settings import get_status_on
 from gridpact.community.views.energy.savings import get_sales_rate
 from gridpact.community.views.energy.types import add_totals
 from gridpact.community.views.summary.documents import (
@@ -80,6 +81,34 @@ class MoneyView:
         )
         return sum(savings, Saving())
 
+    def sum_latest_year(self, member: str, year: int) -> tuple[int, Saving]:
+        """Return a year with its saving, or the year before until a period of it is invoiced."""
+        for candidate in (year, year - 1):
+            saving = self.sum_saving(member, date(candidate, 1, 1), date(candidate, 12, 31))
+            if saving.periods:
+                return candidate, saving
+        return year, Saving()
+
+    def compare_document(self, member: str, document: Document) -> Saving | None:
+        """Return the saving after fees on one of a member's documents; None unless it is valid."""
+        for valid, is_sale in self._documents.get(member, ()):
+            if valid.number == document.number:
+                return self._compare(member, valid, is_sale)[0]
+        return None
+
+    def get_comparison(self, member: str, day: date) -> Comparison:
+        """Return the prices that a member would have on a day without the community."""
+        ((_, _, common),) = self._list_prices(day, day)
+        return self.supplier_prices[member].apply(common)
+
+    def get_purchase_rate(self, member: str, day: date) -> int:
+        """Return the VAT that the community charges a member, in permille."""
+        status = get_status_on(self._statuses[member], day)
+        try:
+            return self._office.settings.get_vat_permille(day, status)
+        except InputError:  # `close` reports the missing tax rate.
+            return 0
+
     def estimate_saving(self, member: str, days: Mapping[date, Totals]) -> Saving:
         """Return a member's saving before fees on any days, with their VAT as it was invoiced."""
         invoiced = [
@@ -89,18 +118,27 @@ class MoneyView:
             for supply in self._compare(member, document, is_sale)[1]
         ]
         saved_nano: Fraction | int = 0
+        cost_nano: Fraction | int = 0
         retail, feed_in, network_fees = set(), set(), set()
         for day, totals in days.items():
             supplies = [row for row in invoiced if row.first_day <= day <= row.last_day]
             day_nano, bought, sold = self._compare_day(member, day, totals, supplies)
             saved_nano += day_nano
             if totals.bought_wh:
+                cost_nano += self._add_vat_nano(member, day, totals, supplies)
+                cost_nano += totals.bought_wh * bought.network_fee
                 retail.add(bought.retail)
                 network_fees.add(bought.network_fee)
             if totals.sold_wh:
                 feed_in.add(sold.feed_in)
-        prices = map(frozenset, (retail, feed_in, network_fees))
-        return Saving(round_cents(saved_nano), 0, frozenset(), *prices)
+        return Saving(
+            round_cents(saved_nano),
+            retail_micro_per_kwh=frozenset(retail),
+            feed_in_micro_per_kwh=frozenset(feed_in),
+            network_fee_micro_per_kwh=frozenset(network_fees),
+            bought_wh=sum(totals.bought_wh for totals in days.values()),
+            cost_nano=round(cost_nano),
+        )
 
     def estimate_savings(
         self, sum_members: Callable[[date, date], dict[str, Totals]], first: date, last: date
@@ -190,6 +228,20 @@ class MoneyView:
         elsewhere_nano = totals.bought_wh * bought.get_price(delivered=False)
         sales_nano = totals.earned_nano - totals.sold_wh * sold.feed_in
         return elsewhere_nano - totals.paid_nano * buyer_vat + sales_nano * seller_vat, bought, sold
+
+    def _add_vat_nano(
+        self, member: str, day: date, totals: Totals, supplies: list[Supply]
+    ) -> Fraction | int:
+        """Return the amount of a day's purchases with VAT."""
+        ((_, _, common),) = self._list_prices(day, day)
+        if supplies:
+            _, ratio = _average([row for row in supplies if not row.is_sale], common)
+            return totals.paid_nano * ratio
+        # Each seller by contract has its own VAT, which the history has only within the saving.
+        sales_nano = totals.earned_nano - totals.sold_wh * common.feed_in
+        if sales_nano:
+            sales_nano = sales_nano * (PERMILLE + self._get_sales_rate(member, day)) // PERMILLE
+        return totals.bought_wh * common.get_price(delivered=False) + sales_nano - totals.saved_nano
 
     def _get_sales_rate(self, member: str, day: date) -> int:
         try:

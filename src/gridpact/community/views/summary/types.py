@@ -29,6 +29,15 @@ class Saving:
     feed_in_micro_per_kwh: frozenset[int] = frozenset()
     network_fee_micro_per_kwh: frozenset[int] = frozenset()
     """The parts of the retail prices that are due in the community too, and so are not saved."""
+    bought_wh: int = 0
+    """The energy from members, without corrections of earlier periods."""
+    cost_nano: int = 0
+    """The cost of `bought_wh` with VAT and the network fee."""
+
+    @property
+    def price_micro_per_kwh(self) -> int | None:
+        """The mean price of energy from members with all charges; None without any."""
+        return self.cost_nano // self.bought_wh if self.bought_wh > 0 else None
 
     @property
     def cents(self) -> int:
@@ -48,6 +57,8 @@ class Saving:
             self.retail_micro_per_kwh | other.retail_micro_per_kwh,
             self.feed_in_micro_per_kwh | other.feed_in_micro_per_kwh,
             self.network_fee_micro_per_kwh | other.network_fee_micro_per_kwh,
+            self.bought_wh + other.bought_wh,
+            self.cost_nano + other.cost_nano,
         )
 
     def describe(self, unit: str) -> list[Message]:

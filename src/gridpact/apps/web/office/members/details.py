@@ -79,6 +79,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         months=months,
         total=add_totals(months.values()),
         summary=snapshot.money.summarize(member_id, date(year, 1, 1), date(year, 12, 31)),
+        latest_year=snapshot.money.sum_latest_year(member_id, year),
         chart=_draw_months(context.translator, year, months) if months else None,
         statement=compute_account_statements(own_records, year).get(member_id),
         name_row=partial(name_row, kinds=_KINDS),
