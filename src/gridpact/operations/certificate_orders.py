@@ -33,6 +33,7 @@ from gridpact.operations.goods import (
     plan_orders,
     read_standing_orders,
 )
+from gridpact.operations.view import LedgerView
 
 TRADING_DAYS = 40
 """Number of final days whose certificates are traded; a month of them can become final at once."""
@@ -71,15 +72,32 @@ def plan_certificate_orders(
     wanted: dict[str, WantedOrder] = {}
     prices = instructions.sell_certificates_above, instructions.buy_certificates_below
     if instructions.trade and prices != (None, None):
-        last = date.fromisoformat(last_day)
-        days = [str(last - timedelta(back)) for back in range(TRADING_DAYS)]
-        if zone.scheme.same_slot:
-            positions = _read_slots(context, zone, days)
-        else:
-            positions = _read_months(context, zone, days, instructions)
+        positions = _read_positions(context.view, context.party, zone, last_day, instructions)
         wanted = _list_bids(context, instructions, positions)
         wanted |= _list_offers(context, instructions, positions)
     yield from plan_orders(context, REGISTER, wanted)
+
+
+def find_usable_ask(
+    view: LedgerView, member: str, zone_name: str, zone: Zone, last_day: str
+) -> int | None:
+    """Return the lowest price at which the member's agent could buy; None if no offer fits."""
+    positions = _read_positions(view, member, zone, last_day, Instructions())
+    orders = read_standing_orders(view, member, REGISTER).items()
+    own = {(good, order.price_micro) for good, order in orders if order.side == Side.OFFER}
+    asks = _list_usable_asks(view, zone_name, positions)
+    return next((ask_micro for good, ask_micro, _ in asks if (good, ask_micro) not in own), None)
+
+
+def _list_usable_asks(
+    view: LedgerView, zone_name: str, positions: dict[str, _Position]
+) -> Iterator[tuple[str, int, int]]:
+    """Yield the good, price and missing count of each offer that fits, the cheapest first."""
+    for good, ask_micro in sorted(get_books(view, REGISTER).asks, key=lambda ask: ask[1]):
+        name, _, period = good.split("/")
+        position = positions.get(period)
+        if name == zone_name and position and position.needed > position.held:
+            yield good, ask_micro, position.needed - position.held
 
 
 def _list_offers(
@@ -113,22 +131,29 @@ def _list_bids(
         return {}
     price_micro = convert_cents(instructions.buy_certificates_below)
     bids, served = {}, set()
-    for good, ask_micro in sorted(get_books(context.view, REGISTER).asks, key=lambda ask: ask[1]):
-        zone_name, _, period = good.split("/")
-        position = positions.get(period)
-        if zone_name != context.market.market or position is None or ask_micro > price_micro:
-            continue
+    for good, ask_micro, count in _list_usable_asks(context.view, context.market.market, positions):
+        period = good.rpartition("/")[2]
         # Goods that can cover the same consumption get one bid, or the member could buy twice.
         group = period if period.isdecimal() else "any month"
-        if position.needed > position.held and group not in served:
+        if ask_micro <= price_micro and group not in served:
             served.add(group)
-            bids[good] = WantedOrder(Side.BID, price_micro, position.needed - position.held)
+            bids[good] = WantedOrder(Side.BID, price_micro, count)
     return bids
 
 
-def _read_slots(context: Context, zone: Zone, days: list[str]) -> dict[str, _Position]:
+def _read_positions(
+    view: LedgerView, member: str, zone: Zone, last_day: str, instructions: Instructions
+) -> dict[str, _Position]:
+    last = date.fromisoformat(last_day)
+    days = [str(last - timedelta(back)) for back in range(TRADING_DAYS)]
+    if zone.scheme.same_slot:
+        return _read_slots(view, member, zone, days)
+    return _read_months(view, member, zone, days, instructions)
+
+
+def _read_slots(view: LedgerView, member: str, zone: Zone, days: list[str]) -> dict[str, _Position]:
     """Return the member's position in each slot of these days, by the slot's start."""
-    view, member, positions = context.view, context.party, {}
+    positions = {}
     for day in days:
         if (use := view.get(use_key(member, day), DailyUse)) is None:
             continue
@@ -146,14 +171,13 @@ def _read_slots(context: Context, zone: Zone, days: list[str]) -> dict[str, _Pos
 
 
 def _read_months(
-    context: Context, zone: Zone, days: list[str], instructions: Instructions
+    view: LedgerView, member: str, zone: Zone, days: list[str], instructions: Instructions
 ) -> dict[str, _Position]:
     """Return the member's position in each month of these days.
 
     A certificate is retired against the consumption up to its own day. The buyer does not know
     that day, so only the consumption up to the month's first counts as needed.
     """
-    view, member = context.view, context.party
     holdings = view.scan_by_name(holding_key(member, ""), Holding)
     uses = view.scan_by_name(use_key(member, ""), DailyUse)
     held = sum(sum(bundle.counts) for holding in holdings.values() for bundle in holding.bundles)

@@ -322,6 +322,10 @@ class Document:
     other_saved_cents: int | UnsetType = UNSET
     """The saving after fees on the member's other documents of the period."""
 
+    def drop_figures(self) -> Document:
+        """Return the document as earlier versions wrote it, with a comparison before fees."""
+        return replace(self, network_fee_micro_per_kwh=UNSET, other_saved_cents=UNSET)
+
     def is_correction(self, line: Line) -> bool:
         """Return whether a line changes what an earlier document has billed."""
         if line.adjustment:

@@ -9,7 +9,15 @@ from typing import NamedTuple
 from gridpact.community.office import MARKET
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Phase, Side
-from gridpact.core.model.certificates import ON_OFFER, DailyUse, Holding, Scheme, Zone
+from gridpact.core.model.certificates import (
+    ON_OFFER,
+    DailyUse,
+    Device,
+    Holding,
+    MeasuredDay,
+    Scheme,
+    Zone,
+)
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import PERMILLE, floor_divide
 from gridpact.ledger.app.certificate_statements import (
@@ -23,6 +31,7 @@ from gridpact.ledger.certificates.keys import (
     REGISTER,
     device_key,
     holding_key,
+    measured_key,
     month_of,
     use_key,
     zone_key,
@@ -32,9 +41,11 @@ from gridpact.ledger.goods.books import BOOKS_SINCE, get_books
 from gridpact.ledger.kernel.blocks import read_record, record_hash
 from gridpact.ledger.kernel.proofs import ProofError
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
-from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
+from gridpact.ledger.rules.timetable import Schedule, compute_phase_due_s, list_plans, schedule_key
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
+from gridpact.operations.certificate_orders import find_usable_ask
+from gridpact.operations.certificates import find_last_final_day
 from gridpact.operations.goods import read_rules_version
 from gridpact.operations.view import LedgerView
 
@@ -81,8 +92,10 @@ class CertificateAccount(NamedTuple):
     """The trades of the days that can still be corrected, the latest first."""
     is_traded: bool
     """Whether the ledger's rules let agents buy and sell certificates."""
-    lowest_ask_micro: int | None
-    """The lowest price at which any certificates are on offer, in micro-currency per kWh."""
+    has_offers: bool
+    """Whether any certificates are on offer."""
+    usable_ask_micro: int | None
+    """The lowest price per kWh of the offers that could cover the member's consumption."""
 
     @property
     def matched_permille(self) -> int | None:
@@ -93,6 +106,15 @@ class CertificateAccount(NamedTuple):
     def held_wh(self) -> int:
         """The energy of all certificates that the member holds."""
         return sum(holding.energy_wh for holding in self.holdings)
+
+
+class PlantYield(NamedTuple):
+    """The certificates that a member's plant has earned on some days."""
+
+    technology: str
+    certified_wh: int
+    sold_with_energy_wh: int
+    """The part that went to the buyers of the energy."""
 
 
 class CertificateStatement(NamedTuple):
@@ -133,6 +155,10 @@ def read_certificates(view: LedgerView, member: str, month: str = "") -> Certifi
         for item in goods.sums
         if item.register == REGISTER and (item.quantity_milli or item.amount_nano)
     ]
+    has_offers = bool(get_books(view, REGISTER).asks)
+    ask_micro = None
+    if has_offers and (schedule := view.get(schedule_key(MARKET), Schedule)):
+        ask_micro = find_usable_ask(view, member, MARKET, zone, find_last_final_day(schedule))
     return CertificateAccount(
         scheme=zone.scheme,
         months=months,
@@ -150,7 +176,26 @@ def read_certificates(view: LedgerView, member: str, month: str = "") -> Certifi
         holds_only_own=plants <= set(view.list_names(device_key(member, ""))),
         trades=trades[::-1],
         is_traded=read_rules_version(view) >= BOOKS_SINCE,
-        lowest_ask_micro=min((ask for _, ask in get_books(view, REGISTER).asks), default=None),
+        has_offers=has_offers,
+        usable_ask_micro=ask_micro,
+    )
+
+
+def read_plant_yield(
+    view: LedgerView, member: str, account: CertificateAccount
+) -> PlantYield | None:
+    """Return the yield on the days of an account; None without a registered plant."""
+    if (plant := view.get(device_key(member, f"{member}-plant"), Device)) is None:
+        return None
+    certified_wh = sold_wh = 0
+    for day in account.days:
+        if measured := view.get(measured_key(member, str(day)), MeasuredDay):
+            registers = (register.certified_wh for register in measured.registers)
+            slots_wh = list(map(sum, zip(*registers, strict=True)))
+            certified_wh += sum(slots_wh)
+            sold_wh += sum(map(min, slots_wh, measured.sold_wh))
+    return PlantYield(
+        plant.terms.technology, certified_wh, sold_wh if account.scheme.with_trades else 0
     )
 
 

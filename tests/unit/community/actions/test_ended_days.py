@@ -6,6 +6,7 @@ from datetime import date, timedelta
 from shutil import copytree
 
 import pytest
+from msgspec import UNSET
 from tests.support import trading_invoices
 from tests.support.community_folder import ADA, BEN, day_file, join, new_office, take
 from tests.support.ended_days import end_days_until, end_period
@@ -349,7 +350,7 @@ def test_the_amount_of_one_metering_point_needs_a_price_that_no_other_had(tmp_pa
 
 
 @pytest.mark.parametrize(("sun", "amounts"), [(3, ["2.40", "0.32"]), (0.5, ["1.80", "0.24"])])
-def test_the_refund_of_a_price_correction_is_not_printed_as_a_saving(books, sun, amounts):
+def test_the_refund_of_a_price_correction_is_no_saving_before_fees(books, sun, amounts):
     """An invoice of 16 kWh at 12 cents also lowers the price of 16 or 12 earlier kWh by 2 cents."""
     (line,) = issued_documents(books.office)[0].document.lines
     take(books.office, day_file(books.folder.parent, DAYS[0], sun=sun))
@@ -357,7 +358,7 @@ def test_the_refund_of_a_price_correction_is_not_printed_as_a_saving(books, sun,
     books.apply(CorrectPeriod(NOVEMBER, ["prices"]))
     books.close(DECEMBER)
     lines = (replace(line, first_day=None, last_day=None), *books.new[0].lines)
-    invoice = replace(books.new[0], lines=lines)
+    invoice = replace(books.new[0], lines=lines, network_fee_micro_per_kwh=UNSET)
     invoice = replace(invoice, elsewhere_cents=27 * invoice.energy_wh // 1000)
     assert re.findall(r"\d\.\d\d", " ".join(summarize(invoice, Translator("en")))) == amounts
 

@@ -100,7 +100,7 @@ def test_a_one_off_fee_is_billed_once_across_cancellation_and_replacement(office
     assert sorted(payers) == ["Ada Moser", "Sun GmbH"]
 
 
-def test_the_comparison_uses_each_days_price_and_leaves_out_fees(office):
+def test_the_comparison_uses_each_days_price_and_includes_fees(office):
     retail = "{2026-01-01 = 32, 2026-11-16 = 25, 2027-01-01 = 90}"
     office = edit_settings(office, retail=retail, fee_per_month=50, language='"en"')
     lines = [
@@ -109,10 +109,8 @@ def test_the_comparison_uses_each_days_price_and_leaves_out_fees(office):
     ]
     (invoice,) = draft(office, "2026-11", lines=lines)
     assert (invoice.elsewhere_cents, invoice.total_cents) == (2700 + 2000, 2400 + 5000)
-    assert ["".join(parts) for parts in page_of(invoice)["sentences"]] == [
-        "From your own supplier, this energy would have cost €23.00 more.",
-        "This comparison leaves out the fees of €50.00.",
-    ]
+    assert invoice.saved_cents == -2700
+    assert "€27.00" in "".join(page_of(invoice)["sentences"][0])
     assert "November 2026: Compared with 25.00 ct/kWh" in invoice.notes[1]
 
 

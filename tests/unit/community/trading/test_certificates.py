@@ -5,6 +5,7 @@ certificates and the mill 0.5 kWh without.
 """
 
 import json
+import re
 import shutil
 from datetime import date
 
@@ -25,7 +26,7 @@ from tests.support.trading_invoices import (
 )
 from tests.support.two_seats import found_stepped_consortium
 from tests.unit.apps.cli.small_run import call
-from tests.unit.apps.web.member.member_client import browse, read_form
+from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.community.actions.issuance.close import close, end_days
@@ -338,6 +339,37 @@ def test_the_page_compares_the_month_with_the_one_before(noon, tmp_path):
     assert ('id="unmatched"' in december.text, 'id="own-use"' in december.text) == (True, False)
     assert "?month=2026-11" in december.text
     assert ("?month=2026-12" in november.text, 'id="previous"' in november.text) == (True, False)
+
+
+def read_offer_states(folder, member):
+    with browse(folder, member) as client:
+        return re.findall(r'data-offer="(.+?)"', client.get("/me/certificates").text)
+
+
+def test_the_page_offers_only_what_the_agent_would_buy(noon, sold, tmp_path):
+    assert read_offer_states(noon, "m3") == ["none"]
+    # Ada still offers 4 kWh below Ben's limit, but he now lacks only the night's certificates.
+    assert read_offer_states(sold, "m3") == ["unfit"]
+    folder = copy(noon, tmp_path)
+    instruct(folder, "Ada Moser", "sell_certificates_above=20")
+    instruct(folder, "Ben Kern", "buy_certificates_below=19")
+    trade(folder, 30, 14)
+    assert read_offer_states(folder, "m3") == ["usable", "above-limit"]
+    view = Office.open(folder).view
+    asks = [read_certificates(view, member).usable_ask_micro for member in ("m1", "m2", "m3")]
+    assert asks == [None, None, 200_000]
+
+
+def test_a_producer_sees_its_yield_and_everybody_only_fields_that_apply(noon):
+    with browse(noon, "m2") as client:
+        page = client.get("/me/certificates")
+        assert re.findall(r"([\d.]+) kWh", words_of(page))[:3] == ["12.0", "12.0", "0.0"]
+        assert "sell_certificates_above" in read_form(page, "instructions")
+        assert "buy_certificates_below" not in page.text
+        switch_member(client, "m3")
+        assert "sell_certificates_above" not in client.get("/me/certificates").text
+        switch_member(client, "m4")
+        assert 'id="unregistered"' in client.get("/me/certificates").text
 
 
 def test_spare_certificates_have_their_validity_and_trading_its_state(sold):

@@ -32,6 +32,7 @@ from gridpact.community.views.certificates import (
     has_certificates,
     read_certificates,
     read_matched_permille,
+    read_plant_yield,
     write_statement,
 )
 from gridpact.core.errors import InputError
@@ -43,6 +44,7 @@ from gridpact.operations.agents.instructions import Instructions
 
 PATH = "/me/certificates"
 TRADES_SHOWN = 10
+_SELLING = "sell_certificates_above"
 _TECHNOLOGIES = {
     "biomass": Message("Biomass"),
     "geothermal": Message("Geothermal energy"),
@@ -101,7 +103,8 @@ def download_certificate_statement(request: WebRequest, month: FromPath[str]) ->
 
 def _select_fields(context: RequestContext, agent: Agent) -> Group:
     top, *_ = list_groups(agent.instructions, context.translator, has_certificates=True)
-    return Group(fields=[field for field in top.fields if field.key in CERTIFICATE_KEYS])
+    keys = CERTIFICATE_KEYS if Side.BID in list_sides(find_person(context)) else {_SELLING}
+    return Group(fields=[field for field in top.fields if field.key in keys])
 
 
 def _render_page(request: WebRequest, agent: Agent | None, rejected: Form | None) -> Response[str]:
@@ -112,17 +115,21 @@ def _render_page(request: WebRequest, agent: Agent | None, rejected: Form | None
         account = read_certificates(view, context.member, month)
         if account is None or (month and month not in account.months):
             raise NotFoundException
+        plant = read_plant_yield(view, context.member, account)
         previous = _find_previous_month(account)
         previous_permille = read_matched_permille(view, context.member, previous)
         final_on = None
         if points and not account.months:
             final_on = find_first_final_day(view, min(point.first_day for point in points))
     group = _select_fields(context, agent) if agent else Group()
+    sells = agent is not None and agent.instructions.sell_certificates_above is not None
+    can_sell = plant or account.holdings or sells or rejected
     return render(
         request,
         "member/certificates.html",
         status=422 if rejected else 200,
         certificates=account,
+        plant=plant,
         consumes=person is None or bool(points),
         produces=person is not None and Side.OFFER in list_sides(person),
         # A day that is overdue waits for readings, and nobody knows when they come.
@@ -137,7 +144,7 @@ def _render_page(request: WebRequest, agent: Agent | None, rejected: Form | None
         trading=describe_trading(agent.instructions, translator) if agent else None,
         trades=account.trades[:TRADES_SHOWN],
         agent=agent,
-        fields=group.fields,
+        fields=[field for field in group.fields if can_sell or field.key != _SELLING],
         form=rejected or build_form([group], translator),
     )
 

@@ -34,15 +34,16 @@ class Charges(NamedTuple):
         return round(gross * PERMILLE / (PERMILLE + self.vat_permille))
 
 
-def read_charges(context: RequestContext, day: date, side: Side) -> Charges:
-    """Return the charges on the signed-in member's purchases or sales in a day's market."""
+def read_charges(context: RequestContext, day: date, side: Side, member: str = "") -> Charges:
+    """Return the charges on a day's purchases or sales, by default of the signed-in member."""
     if context.folder.community is None:
         return _read_tariffs(context, day, side)
+    member = member or context.member
     money = context.community.read().money
-    prices = money.get_comparison(context.member, day)
+    prices = money.get_comparison(member, day)
     if side == Side.OFFER:
         return Charges(grid_micro_per_kwh=prices.feed_in)
-    return Charges(prices.network_fee, money.get_purchase_rate(context.member, day), prices.retail)
+    return Charges(prices.network_fee, money.get_purchase_rate(member, day), prices.retail)
 
 
 def _read_tariffs(context: RequestContext, day: date, side: Side) -> Charges:

@@ -58,11 +58,7 @@ class Sources:
     ) -> Document | None:
         """Return a draft in the form in which it has an entry's hash, if there is one."""
         forms = [draft, *filter(None, [self._apply_pdf(entry, draft)])]
-        # Earlier versions stated the saving before fees.
-        forms += [
-            replace(form, network_fee_micro_per_kwh=UNSET, other_saved_cents=UNSET)
-            for form in forms
-        ]
+        forms += [form.drop_figures() for form in forms]
         # The lost statements may have settled the arrears, and version 0.3 had no second layout.
         amounts = {draft.earlier_cents, UNSET}
         for pdf in self.pdfs:

@@ -97,7 +97,8 @@ def _rebuild(
         documents = []
         for serial, draft in enumerate(drafts, entry.first_number):
             number = f"{issue_date.year}-{serial:04}"  # also the reference in version 0.1
+            old = draft.drop_figures()
             documents.append(
-                dataclasses.replace(draft, number=number, reference=number, check_code=code)
+                dataclasses.replace(old, number=number, reference=number, check_code=code)
             )
         yield ClosedBill(member, entry.first_number, documents, msgspec.json.encode(proof))

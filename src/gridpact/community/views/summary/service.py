@@ -237,6 +237,8 @@ class MoneyView:
         if supplies:
             _, ratio = _average([row for row in supplies if not row.is_sale], common)
             return totals.paid_nano * ratio
+        if not self._office.settings.has_contracts:
+            return totals.paid_nano * (PERMILLE + self.get_purchase_rate(member, day)) // PERMILLE
         # Each seller by contract has its own VAT, which the history has only within the saving.
         sales_nano = totals.earned_nano - totals.sold_wh * common.feed_in
         if sales_nano:

@@ -1,0 +1,130 @@
+"""A member's month has one price, one saving and one mass of carbon, wherever they are shown.
+
+The community charges 20 % of VAT and a monthly fee. Ben (m3) only buys; Ada (m1) also sells.
+"""
+
+import re
+from dataclasses import replace
+from datetime import date
+from random import Random
+
+import pytest
+from msgspec import UNSET
+from pypdf import PdfReader
+from tests.support.community_folder import ADA, SUN, day_file, new_office, take
+from tests.support.sepa_office import configure
+from tests.support.tariff_settings import close_period
+from tests.support.trading_community import day, found, run
+from tests.support.trading_invoices import (
+    JANUARY,
+    TABLE,
+    find_pdf,
+    list_documents,
+    trade,
+    write_day,
+)
+from tests.unit.apps.web.member.member_client import browse
+from tests.unit.apps.web.office_client import clicking, words_of
+
+from gridpact.apps.web.member.prices import Charges
+from gridpact.community.invoicing.labels import summarize
+from gridpact.community.views.snapshot import CommunitySource
+from gridpact.community.views.summary.documents import explain_saving
+from gridpact.core.text.translation import Translator
+
+MONTH, YEAR = (f"/me?period={length}&day=2026-11-30" for length in ("month", "year"))
+DAY = "/me?day=2026-11-30"
+RETAIL_CENTS, NETWORK_FEE_CENTS, WITH_VAT = 32, 5, 1.2
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    table = TABLE.replace("Old Mill", "Ada Moser")
+    options = "--start", day(30), "--term=wait=6h", "--carbon", 200
+    office = found(tmp_path_factory.mktemp("figures"), "auction", *options, table=table)
+    configure(office, language='"en"', vat='"standard"', fee_per_month=0.25)
+    trade(office.folder, 31, 1)
+    path = write_day(office.folder.parent, 30)
+    # In two hours, Ada feeds in more than she takes.
+    path.write_text(path.read_text("utf-8").replace(";0,500", ";3,000", 2), "utf-8")
+    run("community", "import", office.folder, path)
+    trade(office.folder, 31, 7)
+    run("community", "close", office.folder, "2026-11")
+    return office.folder
+
+
+@pytest.mark.parametrize(("member", "count"), [("m3", 1), ("m1", 2)])
+def test_every_page_has_the_figures_of_the_invoice(folder, member, count):
+    documents = list_documents(folder, member)
+    invoice = documents[0]
+    assert len(documents) == count
+    assert any(line.is_fee for line in invoice.lines)
+    energy = [line for line in invoice.lines if line.is_energy]
+    net_cents = sum(line.energy_wh * line.price_micro for line in energy) / invoice.energy_wh / 1e4
+    price = f"{(net_cents + NETWORK_FEE_CENTS) * WITH_VAT:.1f} ct/kWh"
+    elsewhere = invoice.energy_wh / 1000 * (RETAIL_CENTS - NETWORK_FEE_CENTS) * WITH_VAT
+    sales_cents = sum(note.total_cents - note.elsewhere_cents for note in documents[1:])
+    saving = Translator("en").format_cents(round(elsewhere) - invoice.total_cents + sales_cents)
+
+    pages = PdfReader(find_pdf(folder, invoice)).pages
+    texts = {"pdf": " ".join(word for page in pages for word in page.extract_text().split())}
+    carbon = re.search(r"[\d.]+ kg", texts["pdf"])[0]
+    expected = {
+        MONTH: (price, saving, f"CO₂ {carbon}"),
+        YEAR: (price, saving, f"CO₂ {carbon}"),
+        DAY: (price, f"CO₂ {carbon}"),
+        f"/me/invoices/{invoice.number}": (price, saving, carbon),
+        "/me/invoices": (saving,),
+        "/me/statements?year=2026": (saving,),
+    }
+    with browse(folder, member) as client:
+        texts |= {path: words_of(client.get(path)) for path in expected}
+    with clicking(folder) as client:
+        for path in (f"/office/members/{member}", "/office/gains"):
+            texts[path] = words_of(client.get(path))
+            expected[path] = (saving,)
+    expected["pdf"] = price, saving
+    missing = [
+        (path, item) for path in expected for item in expected[path] if item not in texts[path]
+    ]
+    assert missing == []
+
+
+def test_the_rows_of_a_saving_add_up_to_what_its_document_states(folder):
+    money = CommunitySource(folder).read().money
+    for document, count in zip(list_documents(folder, "m1"), (3, 2), strict=True):
+        rows = explain_saving(document, money.compare_document("m1", document))
+        assert (sum(cents for _, cents in rows), len(rows)) == (document.saved_cents, count)
+
+
+def test_an_invoice_of_an_earlier_release_keeps_its_comparison_before_fees(folder):
+    (invoice,) = list_documents(folder, "m3")
+    english = Translator("en")
+    text = " ".join(summarize(replace(invoice, network_fee_micro_per_kwh=UNSET), english))
+    assert english.format_cents(invoice.elsewhere_cents - invoice.energy_cents) in text
+
+
+def test_january_shows_the_saving_of_last_year(tmp_path):
+    table = f"Name;Zählpunkt;Richtung;von\nAda;{ADA};Verbrauch;31.12.2025\n"
+    office = new_office(tmp_path, f"{table}Sun;{SUN};Erzeugung;31.12.2025\n")
+    office = configure(office, vat='"standard"')
+    days = date(2025, 12, 31), date(2026, 1, 1)
+    take(office, *(day_file(tmp_path, when) for when in days))
+    invoice, _ = close_period(office, "2025-12")
+    saving = Translator("en").format_cents(invoice.saved_cents)
+    with browse(office.folder, today=invoice.issued) as client:
+        for path in ("/me?period=year", "/me/statements"):
+            assert f"2025: {saving}" in words_of(client.get(path))
+        # The price is 12 cents with VAT and 5 for the grid, both before and after invoicing.
+        for when in days:
+            assert words_of(client.get(f"/me?day={when}")).count("19.4 ct/kWh") == 2
+    with clicking(office.folder, today=invoice.issued) as client:
+        assert f"2025 {saving}" in words_of(client.get("/office/members/m1"))
+
+
+def test_removing_the_charges_restores_any_net_price():
+    rng = Random(1)
+    for _ in range(1000):
+        charges = Charges(rng.randint(-90_000, 90_000), rng.randint(0, 270))
+        net = rng.randint(-100_000, 900_000)
+        assert charges.remove(charges.add(net)) == net
