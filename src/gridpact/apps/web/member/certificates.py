@@ -104,7 +104,9 @@ def download_certificate_statement(request: WebRequest, month: FromPath[str]) ->
 def _select_fields(context: RequestContext, agent: Agent) -> Group:
     top, *_ = list_groups(agent.instructions, context.translator, has_certificates=True)
     keys = CERTIFICATE_KEYS if Side.BID in list_sides(find_person(context)) else {_SELLING}
-    return Group(fields=[field for field in top.fields if field.key in keys])
+    fields = [field for field in top.fields if field.key in keys]
+    # The buying price comes first, right below the offer that it answers.
+    return Group(fields=sorted(fields, key=lambda field: field.key != "buy_certificates_below"))
 
 
 def _render_page(request: WebRequest, agent: Agent | None, rejected: Form | None) -> Response[str]:

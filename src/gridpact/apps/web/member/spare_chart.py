@@ -37,8 +37,11 @@ def summarize_spare_power(slots: Sequence[SparePower], axis: TimeAxis) -> SpareS
         number = translator.format_fraction(round(slot.power_kw * W_PER_KW), W_PER_KW, 1)
         return f"{number}{NO_BREAK}kW"
 
-    time = axis.format_time(int(highest.start.timestamp()))
+    peak_s = int(highest.start.timestamp())
+    time = axis.format_time(peak_s)
     peak = Message("Up to {power} at {time}", power=format_power(highest), time=time)
+    if not axis.is_today(peak_s):
+        peak = Message("Up to {power} tomorrow at {time}", power=format_power(highest), time=time)
     title = translator.gettext("kW, expected")
     ticks = choose_ticks(0, highest.power_kw, 3)
     plot = Plot(translator.render(peak), title, axis.bounds, ticks, axis.ticks, _HEIGHT_PX)

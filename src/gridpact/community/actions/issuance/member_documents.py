@@ -96,8 +96,8 @@ def documents_of(
         documents.append(writer.write(member, "invoice", rows, (), (), settings.notes))
     for document in documents:
         check_draft(document, profile)
-    # A replacement is written without the others, and so are the invoices of contracts.
-    return documents if cancelled or settings.has_contracts else _add_other_savings(documents)
+    # A replacement is written without the others.
+    return documents if cancelled else _add_other_savings(documents)
 
 
 def _add_other_savings(documents: list[Document]) -> list[Document]:

@@ -16,7 +16,6 @@ from tests.support.sepa_office import configure
 from tests.support.tariff_settings import close_period
 from tests.support.trading_community import day, found, run
 from tests.support.trading_invoices import (
-    JANUARY,
     TABLE,
     find_pdf,
     list_documents,
