@@ -224,7 +224,7 @@ def test_a_payment_that_waits_for_the_office_is_not_asked_for_again(office):
 
 def test_prices_say_what_they_leave_out(ada):
     text = words_of(ada.get("/me"))
-    assert "ct/kWh with all charges" in text
+    assert "17.0 ct/kWh with all charges" in text
     for page in (text, words_of(ada.get("/me/invoices"))):
         assert "with all charges. Of that, 5 ct/kWh for the grid are deducted" in page
 
