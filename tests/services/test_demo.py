@@ -6,6 +6,7 @@ import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import httpx
@@ -13,6 +14,7 @@ import msgspec
 import pytest
 from tests.support import node_runs
 from tests.support.keyboard_user import list_barriers
+from tests.support.searches import cases
 from tests.support.small_village import PROGRAM
 from tests.support.waiting import HANG_S
 
@@ -22,14 +24,16 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.views.anchoring import compare_with_anchors, read_contact
 from gridpact.core.codec import sha256
-from gridpact.core.model import Side, SlotOrders, Verdict
-from gridpact.lab.demo_village.founding import locate_validators
+from gridpact.core.model import Phase, Side, SlotOrders, Verdict
+from gridpact.lab.demo_village.founding import compute_begin_s, locate_validators
+from gridpact.lab.demo_village.presets import PAPERS
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.oversight.types import Provenance, provenance_key
 from gridpact.ledger.rules.elections import get_weights
-from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
+from gridpact.node.engine.identity import stored_engine
 from gridpact.node.health.office_conditions import check_office
 from gridpact.node.health.stored_state import StoredState
 from gridpact.node.rpc.node_state import request_node_state
@@ -140,6 +144,36 @@ def test_without_validators_the_demo_trades_and_ends_with_its_server(start_demo)
     demo.server.terminate()
     demo.server.wait()
     assert (demo.list_processes(), list(demo.temporary.glob("gridpact-demo-*"))) == ([], [])
+
+
+@cases("paper", (), PAPERS)
+def test_a_papers_demo_trades_for_a_day_on_its_validators(start_demo, paper):
+    demo = start_demo("--paper", paper)
+
+    def read_slot(hour):
+        with read_ledger(demo.folder / LEDGER) as view:
+            return view.value(slot_key(MARKET, compute_begin_s(hour)))
+
+    def has_reached(phase, hour):
+        return (slot := read_slot(hour)) and slot.phase >= phase
+
+    hours = range(9, 34)
+    for hour in hours:
+        wait_until(partial(has_reached, Phase.CLEARED, hour), pause_s=5)
+        assert demo.is_up()
+    wait_until(partial(has_reached, Phase.FINAL, 12))
+    assert any(read_slot(hour).traded_wh for hour in range(11, 24))
+    assert any(read_slot(hour).traded_wh for hour in range(24, hours.stop))
+    office = Office.open(demo.folder)
+    assert office.issued_periods() == {"2026-04"}
+    assert compare_with_anchors(
+        demo.folder, read_contact(demo.folder, office.settings.parent)
+    ).latest
+    with read_ledger(demo.folder.with_name("region") / LEDGER) as view:
+        assert stored_engine(view.store) == ("ea-dpos" if paper == "SUN23" else "embedded")
+    assert audit_ledger(locate_validators(demo.folder)["town"] / LEDGER).violations == []
+    demo.server.kill()
+    wait_until(lambda: not demo.list_processes())
 
 
 def test_a_guest_tries_to_break_the_ledger(start_demo, browser):

@@ -13,6 +13,7 @@ from tests.support.searches import sized
 from gridpact.apps.demo import processes
 from gridpact.lab.demo_village.founding import create_village
 from gridpact.lab.demo_village.opening import open_market
+from gridpact.lab.demo_village.presets import find_preset
 from gridpact.lab.demo_village.village import list_households
 
 HOMES = sized(18, 99)
@@ -38,9 +39,9 @@ def shrink_village():
         households += removed
 
 
-def found_village(folder, begin_hour):
+def found_village(folder, begin_hour, paper=""):
     """Found the village on one process and a stepped clock; return its node."""
-    create_village(folder, 0, begin_hour)
+    create_village(folder, 0, begin_hour, preset=find_preset(paper))
     return asyncio.run(open_market(folder, begin_hour))
 
 

@@ -8,7 +8,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 DEMO = "demo"
-"""Name of an empty file in the folder."""
+"""Name of a file in the folder, which holds the key of the demo's paper, if it has one."""
 
 
 def is_demo(folder: Path) -> bool:

@@ -36,6 +36,14 @@ def serve(
         bool,
         typer.Option("--demo", help="Serve a simulated village with five validators."),
     ] = False,
+    paper: Annotated[
+        str,
+        typer.Option(
+            metavar="NAME",
+            help="Run the demo with the market and engine of a paper: XIONG23, WANG24, SUN23, "
+            "CESDT23 or AEPS22.",
+        ),
+    ] = "",
     no_validators: Annotated[
         bool,
         typer.Option(
@@ -85,6 +93,10 @@ def serve(
 
     place = Place(host, port, url, tuple(proxy or ()), certificate, key)
     place.check()
+    if paper and not demo:
+        raise InputError(
+            [Problem("--paper", f"needs the demo; use `gridpact serve --demo --paper {paper}`")]
+        )
     if demo == (what is not None):
         raise InputError(
             [Problem("serve", "give either a community's folder, a scenario or --demo")]
@@ -95,7 +107,7 @@ def serve(
     if what is None:
         from gridpact.apps.demo.server import serve_demo
 
-        serve_demo(place, speed, begin, typer.echo, has_validators=not no_validators)
+        serve_demo(place, speed, begin, typer.echo, has_validators=not no_validators, paper=paper)
     elif what.is_dir() and any(what.iterdir()):
         _serve_folder(what, place, passphrase_file, read_mail_password(mail_password_file))
     # A missing name with a suffix is a mistyped scenario, and not a folder to create.

@@ -4,19 +4,16 @@ from __future__ import annotations
 
 import math
 import os
-import time
 from typing import TYPE_CHECKING
 
+from gridpact.apps.demo.processes import wait_until_well
 from gridpact.community import folder_lock
 from gridpact.lab.demo_village.founding import locate_validators
 from gridpact.lab.demo_village.history import name_deputy, write_history
 from gridpact.node.client import outages
-from gridpact.node.client.submission import read_peer_status
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-POLL_S = 0.5
 
 
 def complete_village(folder: Path) -> None:
@@ -25,8 +22,7 @@ def complete_village(folder: Path) -> None:
     outages.QUORUM_S = outages.STOPPED_S = math.inf  # Guests may switch validators off for long.
     folder_lock.LOCK_WAIT_S = math.inf
     # Without a running node, the first command would open the ledger itself.
-    while not ((status := read_peer_status(folder)) and status.is_well):
-        time.sleep(POLL_S)
+    wait_until_well(folder)
     if homes := locate_validators(folder):
         name_deputy(homes)
     write_history(folder)

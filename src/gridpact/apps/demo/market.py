@@ -16,23 +16,33 @@ from gridpact.community.actions.backups.copier import follow_records
 from gridpact.community.office import KEY
 from gridpact.lab.demo_village.founding import create_village
 from gridpact.lab.demo_village.opening import open_market
+from gridpact.lab.demo_village.presets import PLAIN, find_preset
 from gridpact.node.signer.keyfile import unlock
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 
-def run_market(folder: Path, speed: str, begin_hour: str, parent: str) -> None:
+def run_market(folder: Path, speed: str, begin_hour: str, parent: str, paper: str) -> None:
     """Run the market; a village has validators if it has the address of a parent chain."""
     # Guests provoke rejected transactions and outages, which are no news for the terminal.
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR))
-    create_village(folder, int(speed), int(begin_hour), has_validators=bool(parent), parent=parent)
+    preset = find_preset(paper)
+    create_village(
+        folder,
+        int(speed),
+        int(begin_hour),
+        has_validators=bool(parent),
+        parent=parent,
+        preset=preset,
+    )
     print("created", flush=True)  # noqa: T201 - read by the parent process
     service = asyncio.run(open_market(folder, int(begin_hour)))
     print("founded", flush=True)  # noqa: T201
     with ExitStack() as stack:
         if parent:
-            time.sleep(HEAD_START_S)  # The next hour has its orders already.
+            if preset is PLAIN:
+                time.sleep(HEAD_START_S)  # The next hour has its orders already.
             key = unlock(folder / KEY)
             stack.enter_context(follow_ledger(folder))
             stack.enter_context(follow_records(folder, lambda: key))

@@ -45,7 +45,12 @@ class Village(NamedTuple):
 
 @contextmanager
 def run_village(
-    speed: int, begin_hour: int, meanwhile: Callable[[], object], *, has_validators: bool
+    speed: int,
+    begin_hour: int,
+    meanwhile: Callable[[], object],
+    *,
+    has_validators: bool,
+    paper: str,
 ) -> Iterator[Village]:
     """Found a village and run it; afterwards, stop it and delete its folder.
 
@@ -59,7 +64,7 @@ def run_village(
         folder = Path(stack.enter_context(temporary), "sonnfeld")
         (port,) = free_ports("127.0.0.1", 1)
         parent = f"http://127.0.0.1:{port}" if has_validators else ""
-        market = stack.enter_context(_start("market", folder, speed, begin_hour, parent))
+        market = stack.enter_context(_start("market", folder, speed, begin_hour, parent, paper))
         # The founding takes longest, so all other code is loaded while it runs.
         from gridpact.lab.demo_village.faults import Faults
         from gridpact.lab.demo_village.founding import locate_validators
@@ -80,19 +85,24 @@ def run_village(
             folder,
             lambda: history.poll() is None,
             Faults(validators, folder) if has_validators else None,
-            partial(_wait_for_node, folder, market, validators),
+            partial(wait_until_well, folder, partial(_check_processes, folder, market, validators)),
         )
 
 
-def _wait_for_node(folder: Path, market: subprocess.Popen[bytes], validators: Devnet) -> None:
+def wait_until_well(folder: Path, check: Callable[[], object] = bool) -> None:
+    """Wait until a folder's node can commit blocks, and call `check` while it cannot."""
     from gridpact.node.client.submission import read_peer_status
 
     while not ((status := read_peer_status(folder)) and status.is_well):
-        if stopped := validators.stopped:
-            raise StoreError(f"{folder}: {validators.why_stopped(stopped[0])}")
-        if market.poll() is not None:
-            raise _describe_failure(folder)
+        check()
         time.sleep(POLL_S)
+
+
+def _check_processes(folder: Path, market: subprocess.Popen[bytes], validators: Devnet) -> None:
+    if stopped := validators.stopped:
+        raise StoreError(f"{folder}: {validators.why_stopped(stopped[0])}")
+    if market.poll() is not None:
+        raise _describe_failure(folder)
 
 
 def _read_progress(market: subprocess.Popen[bytes], folder: Path) -> None:

@@ -6,10 +6,14 @@ import signal
 import sys
 from dataclasses import replace
 from importlib import import_module
+from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
 from gridpact.apps.demo.processes import run_village
+from gridpact.core.errors import EXTRAS, InputError, Problem, install
+from gridpact.core.registry import MARKETS
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.lab.demo_village.presets import find_preset
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,11 +27,24 @@ LIFETIME_DAYS = 10
 
 
 def serve_demo(
-    place: Place, speed: int, begin_hour: int, echo: Callable[[str], None], *, has_validators: bool
+    place: Place,
+    speed: int,
+    begin_hour: int,
+    echo: Callable[[str], None],
+    *,
+    has_validators: bool,
+    paper: str = "",
 ) -> None:
     """Serve the demo until SIGINT or SIGTERM, starting a new village whenever one expires."""
     from gridpact.apps.web.server import build_app, run_app
 
+    preset = find_preset(paper)
+    if missing := [name for name in MARKETS[preset.market].solver_packages if not find_spec(name)]:
+        text = f"{preset.paper} needs {missing[0]}; {install(EXTRAS[missing[0]])}"
+        raise InputError([Problem("--paper", text)])
+    if paper:
+        engine = f"five validators with {preset.engine}" if has_validators else "one node"
+        echo(f"{preset.paper}: {len(preset.homes)} members, market {preset.market}, on {engine}.")
     # By default this signal would end the process without deleting the village's folder.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     if not has_validators:
@@ -36,7 +53,7 @@ def serve_demo(
     while has_expired:
         echo("Founding the village and trading its first day; this can take a minute.")
         with run_village(
-            speed, begin_hour, _import_pages, has_validators=has_validators
+            speed, begin_hour, _import_pages, has_validators=has_validators, paper=paper
         ) as village:
             site = open_village_site(village)
             app = build_app(site, place)  # This is slow once the validators are busy.

@@ -6,6 +6,7 @@ ledger, where a value every minute would outgrow the bids that already contain t
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
 
 from gridpact.community.membership.side_tables import SideTable
@@ -59,12 +60,16 @@ def extend_battery_history(
 ) -> None:
     """Keep a report if it is the first of its slot, and delete those that no forecast uses."""
     query = "SELECT 1 FROM history WHERE member_id = ? AND at_s >= ?"
-    if _HISTORY.select(folder, query, member_id, slot_start_s):
-        return
-    row = member_id, report.at_s, report.charge_permille
-    expire_battery_reports(folder, report.at_s)
+    if not _HISTORY.select(folder, query, member_id, slot_start_s):
+        expire_battery_reports(folder, report.at_s)
+        save_battery_history(folder, member_id, [report])
+
+
+def save_battery_history(folder: Path, member_id: str, reports: Iterable[BatteryReport]) -> None:
+    """Keep reports, each of which is the first of its slot."""
+    rows = [(member_id, report.at_s, report.charge_permille) for report in reports]
     with _HISTORY.write(folder) as db:
-        db.execute("REPLACE INTO history VALUES (?, ?, ?)", row)
+        db.executemany("REPLACE INTO history VALUES (?, ?, ?)", rows)
 
 
 def save_battery_report(folder: Path, member_id: str, report: BatteryReport) -> None:

@@ -8,18 +8,22 @@ from datetime import datetime, timedelta
 from random import Random
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from gridpact.community.actions.registration.admission import compose_mandate
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.agents import open_author, read_instructions, send_instructions
 from gridpact.community.membership.applications import set_accepting, store_application
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.preferences import Automation, Preferences, save_preferences
 from gridpact.community.office import Office, send_with_shared_keys
 from gridpact.community.trading.meters import plan_meter_key
 from gridpact.community.trading.validators import OPERATOR
 from gridpact.core.text.translation import Translator
-from gridpact.energy.tables.calendar import midnight_s
-from gridpact.lab.demo_village.grid_operator import deliver_days
+from gridpact.core.units import W_PER_KW
+from gridpact.energy.tables.calendar import day_bounds, midnight_s
 from gridpact.lab.demo_village.meters import derive_meter_seed
+from gridpact.lab.demo_village.presets import Preset, read_preset
 from gridpact.lab.demo_village.village import (
     FIRST_DAY,
     FIRST_TRADING_DAY,
@@ -30,10 +34,13 @@ from gridpact.lab.demo_village.village import (
     ZONE,
     build_iban,
     list_households,
+    match_households,
+    measure_wh,
 )
 from gridpact.ledger.rules.elections import FIXED, Backing, BackValidator
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submitter import TransactionRequest
+from gridpact.operations.agents.contract import has_schedule
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -43,16 +50,18 @@ if TYPE_CHECKING:
     from gridpact.lab.demo_village.village import Household
     from gridpact.node.signer.keyfile import SigningKey
 
-FORECAST_DAYS = [FIRST_TRADING_DAY - timedelta(days=age) for age in (2, 1)]
-"""Days of readings from which the agents forecast the first day."""
+UNCERTIFIED_HOME = 14
+"""The home whose plant gets no certificates. Its buyers lack some, which other plants can sell."""
 BACKERS_PERCENT = {"utility": 31, "town": 25, "cooperative": 19, OPERATOR: 16, "bank": 9}
 """The village's validators, and the share of the members who back each."""
 
 
 def admit_households(folder: Path, key: SigningKey) -> None:
-    """Register the members with their meters, limits and latest readings; add an applicant."""
+    """Register the members with their meters and instructions; add an applicant."""
     office, table = Office.open(folder), folder / "members.csv"
-    rows = list(map(_describe_household, list_households()))
+    preset = read_preset(folder)
+    homes = [home for home in list_households() if home.number in preset.homes]
+    rows = [_describe_household(home, preset) for home in homes]
     with table.open("w", encoding="utf-8", newline="") as file:
         writer = csv.DictWriter(file, rows[0])
         writer.writeheader()
@@ -63,12 +72,18 @@ def admit_households(folder: Path, key: SigningKey) -> None:
     tasks = [plan_meter_key(office, person, derive_meter_seed(person.id, key)) for person in people]
     office.write(tasks, key)
     rng = Random(SEED)
-    tables = [(person, read_instructions(office, person) | _draw_quotes(rng)) for person in people]
+    tables = []
+    for person, home in match_households(people):
+        given = read_instructions(office, person) | _choose_instructions(home, preset, rng)
+        tables.append((person, given))
+        if home.number in preset.cars:
+            save_preferences(
+                folder, person.id, Preferences(automation=Automation(spare_power=True))
+            )
     send_instructions(office, tables, key)
     if office.genesis.voting != FIXED:
         _back_validators(office, people, key)
     _receive_application(office)
-    deliver_days(folder, FORECAST_DAYS)
 
 
 def _back_validators(office: Office, people: Sequence[Person], key: SigningKey) -> None:
@@ -107,14 +122,34 @@ def _receive_application(office: Office) -> None:
     store_application(office.folder, fields, mandate, received)
 
 
+def _choose_instructions(home: Household, preset: Preset, rng: Random) -> dict[str, object]:
+    table: dict[str, object] = {}
+    if home.number in preset.own_quotes:
+        table |= _draw_quotes(rng)
+    if home.plant is not None and home.number == UNCERTIFIED_HOME:
+        table["plant_kw"] = home.plant.nominal_w / W_PER_KW
+        if home.number in preset.own_quotes:
+            table["sell_quote"] = 9  # It sells first, also when there is a surplus.
+    elif home.plant is not None:
+        table["sell_certificates_above"] = 1 + home.number % 3
+    if has_schedule(preset.market) and preset.has_devices(home.number):
+        # The meter cannot tell a site's load from its devices, so the site states a typical day.
+        day_wh = measure_wh(home, *day_bounds(FIRST_TRADING_DAY, 1, ZONE)[0])
+        hourly_kw = np.reshape(day_wh, (2, 24, -1)).sum(axis=2) / W_PER_KW
+        table["load_kw"], table["generation_kw"] = hourly_kw.round(1).tolist()
+    return {**table, **preset.instructions.get(home.number, {})}
+
+
 def _draw_quotes(rng: Random) -> dict[str, float]:
     """Draw a member's own quotes. Default quotes are all equal, so their curves would be flat."""
     return {"buy_quote": rng.randint(28, 54) / 2, "sell_quote": rng.randint(18, 36) / 2}
 
 
-def _describe_household(household: Household) -> dict[str, object]:
+def _describe_household(household: Household, preset: Preset) -> dict[str, object]:
     """Return a household's row of the member table."""
     plant, has_mandate = household.plant, household.number % 3 > 0
+    is_certified = household.number != UNCERTIFIED_HOME
+    battery = preset.instructions.get(household.number, {}).get("battery")
     return {
         "member number": household.number,
         "Name": household.name,
@@ -126,7 +161,8 @@ def _describe_household(household: Household) -> dict[str, object]:
         "consumption point": household.import_point,
         "generation point": household.export_point if plant else "",
         "from": FIRST_DAY,
-        "plant kW": plant.nominal_w / 1000 if plant else "",
+        "plant kW": plant.nominal_w / W_PER_KW if plant and is_certified else "",
+        "battery kW": battery["power_kw"] if battery else "",
         "bus": household.load.bus,
         "IBAN": build_iban(household.number),
         "mandate date": FIRST_DAY if has_mandate else "",

@@ -10,13 +10,14 @@ from __future__ import annotations
 import shutil
 from collections import deque
 from contextlib import asynccontextmanager, closing
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gridpact.community.trading.validators import OPERATOR
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.state_machine import (
+    CancelTimer,
     Decide,
     Judge,
     Judged,
@@ -25,10 +26,12 @@ from gridpact.consensus.state_machine import (
     Propose,
     Received,
     Send,
+    SetTimer,
+    TimerFired,
 )
 from gridpact.core.codec import encode
 from gridpact.core.errors import invariant
-from gridpact.lab.demo_village.founding import ENGINE, locate_validators
+from gridpact.lab.demo_village.founding import locate_validators
 from gridpact.lab.demo_village.village import WITNESS
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel.blocks import header_hash, header_of
@@ -47,10 +50,13 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping, Sequence
     from pathlib import Path
 
-    from gridpact.consensus.state_machine import Effect, Replica
+    from gridpact.consensus.state_machine import Effect, Event, Replica
     from gridpact.ledger.app.application import Candidate
     from gridpact.ledger.kernel.blocks import Proposal
     from gridpact.ledger.rules.genesis import Genesis
+
+COMMIT_MAX_MS = 600_000
+"""Simulated time after which replicas without a commit count as stuck."""
 
 
 class FoundingEngine(EmbeddedEngine):
@@ -64,10 +70,15 @@ class FoundingEngine(EmbeddedEngine):
 
 
 class _Replicas:
-    """The validators' replicas, whose messages arrive at once, so that they need no timers."""
+    """The validators' replicas, whose messages arrive at once and whose clock is simulated."""
 
-    def __init__(self, homes: Mapping[str, Path], genesis: Genesis) -> None:
-        self._homes, self._chain, self._protocol = homes, genesis_hash(genesis), protocol_of(ENGINE)
+    def __init__(self, homes: Mapping[str, Path], genesis: Genesis, engine: str) -> None:
+        self._homes = homes
+        self._chain = genesis_hash(genesis)
+        self._protocol = protocol_of(engine)
+        self._now_ms = 0
+        self._timers: dict[tuple[str, str], int] = {}
+        """The time at which each replica's timers are due."""
         self._replicas = {name: self._build_replica(home, genesis) for name, home in homes.items()}
         self._records: dict[str, list[bytes]] = {name: [] for name in homes}
         for name, replica in self._replicas.items():
@@ -79,44 +90,65 @@ class _Replicas:
         voters = configuration_of(0, {v.party: v.weight for v in genesis.validators})
         stored, _ = self._protocol.recover(voters, [])
         contacts = [settings.name, *roster.others]
+        seed = list(self._homes).index(settings.name)
         origin = Origin(
-            ENGINE, self._chain, settings.name, settings.one_way_ms, contacts, 0, stored
+            settings.engine, self._chain, settings.name, settings.one_way_ms, contacts, seed, stored
         )
         key = unlock(key_path(home / SIGNER, 1))
         return self._protocol.replica(origin, key, roster.make_verifier(roster.list_keys()))
 
     def commit(self, block: Block, subject: bytes) -> bytes:
         """Commit a valid block whose header has the hash `subject`; return its commit proof."""
-        name = self._protocol.view(self._replicas[OPERATOR]).leadership().leader
-        proposal = Propose(block.height, encode(block))
-        proofs = self._run(name, self._replicas[name].step(proposal, 0), subject)
-        invariant(proofs.keys() == self._replicas.keys(), "a replica did not commit the block")
+        deadline_ms = self._now_ms + COMMIT_MAX_MS
+        while not (name := self._find_leader()):
+            self._fire_timer(subject, deadline_ms)
+        proofs = self._run(name, self._step(name, Propose(block.height, encode(block))), subject)
+        while proofs.keys() != self._replicas.keys():
+            proofs |= self._fire_timer(subject, deadline_ms)
         return proofs[OPERATOR]
+
+    def _find_leader(self) -> str:
+        views = ((name, self._protocol.view(replica)) for name, replica in self._replicas.items())
+        return next((name for name, view in views if view.leadership().ready), "")
+
+    def _fire_timer(self, subject: bytes, deadline_ms: int) -> dict[str, bytes]:
+        """Skip to the next timer, such as a Raft election; return any commit proofs by replica."""
+        invariant(bool(self._timers) and self._now_ms < deadline_ms, "a block was not committed")
+        name, timer = min(self._timers, key=self._timers.__getitem__)
+        self._now_ms = self._timers.pop((name, timer))
+        return self._run(name, self._step(name, TimerFired(timer)), subject)
+
+    def _step(self, name: str, event: Event) -> list[Effect]:
+        return self._replicas[name].step(event, self._now_ms)
 
     def _run(self, first: str, effects: list[Effect], subject: bytes) -> dict[str, bytes]:
         """Execute a replica's effects and all that follow; return any commit proofs by replica."""
         pending, proofs = deque((first, effect) for effect in effects), {}
         while pending:
             name, effect = pending.popleft()
+            results = []
             match effect:
                 case Send(peer, data):
-                    name, results = peer, self._replicas[peer].step(Received(name, data), 0)
+                    results = self._step(peer, Received(name, data))
+                    name = peer
                 case Persist(records, token):
                     self._records[name] += records
-                    results = self._replicas[name].step(Persisted(token), 0)
+                    results = self._step(name, Persisted(token))
                 case Judge(token):
-                    results = self._replicas[name].step(Judged(token, subject), 0)
+                    results = self._step(name, Judged(token, subject))
                 case Decide(proof=proof):
-                    proofs[name], results = proof, []
-                case _:
-                    results = []
+                    proofs[name] = proof
+                case SetTimer(timer, delay_ms):
+                    self._timers[name, timer] = self._now_ms + delay_ms
+                case CancelTimer(timer):
+                    self._timers.pop((name, timer), None)
             pending.extend((name, result) for result in results)
         return proofs
 
     def write_logs(self) -> None:
         """Write each replica's log into its validator's folder."""
         for name, home in self._homes.items():
-            log, _ = WriteAheadLog.open(wal_path(home, ENGINE), self._chain, name)
+            log, _ = WriteAheadLog.open(wal_path(home, self._protocol.name), self._chain, name)
             with closing(log):
                 log.append(tuple(self._records[name]))
 
@@ -124,8 +156,11 @@ class _Replicas:
 class _JointEngine(FoundingEngine):
     """A founding engine whose blocks the validators' replicas commit."""
 
-    name = ENGINE
-    replicas: _Replicas
+    def __init__(self, store: LedgerStore, *arguments: Any) -> None:
+        folder = store.folder.parent
+        self.name = read_settings(folder).engine
+        self.replicas = _Replicas(locate_validators(folder), store.genesis, self.name)
+        super().__init__(store, *arguments)
 
     def _select_batch(self) -> Sequence[Candidate]:
         return fill_block(self._ready)
@@ -142,8 +177,7 @@ async def start_founding_engine(folder: Path) -> AsyncIterator[FoundingEngine]:
     homes, store = locate_validators(folder), LedgerStore.open(folder / LEDGER)
     engine = await (_JointEngine if homes else FoundingEngine).start(store)
     try:
-        if isinstance(engine, _JointEngine):
-            engine.replicas = _Replicas(homes, store.genesis)
+        if homes:
             # The witness confirms the first days too, and reads the ledger in its own folder.
             (homes[WITNESS] / LEDGER).symlink_to((folder / LEDGER).resolve())
         yield engine

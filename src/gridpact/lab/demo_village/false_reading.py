@@ -16,12 +16,12 @@ from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import GridpactError
 from gridpact.energy.tables.calendar import day_bounds
+from gridpact.lab.demo_village.device_log import read_meter_wh
 from gridpact.lab.demo_village.grid_operator import import_at_office, locate_file
 from gridpact.lab.demo_village.village import (
     FIRST_TRADING_DAY,
     ZONE,
     match_households,
-    measure_wh,
 )
 from gridpact.ledger.days.checks import Status, read_check
 from gridpact.ledger.days.types import MarkedEnergy, MemberDay, member_day_key
@@ -58,7 +58,7 @@ class FalseReading:
         homes = match_households(read_people(folder))
         person, self.household = next(pair for pair in homes if pair[1].plant is not None)
         self._member = person.id
-        _, self._true_wh = measure_wh(self.household, *day_bounds(self.day, 1, ZONE)[0])
+        _, self._true_wh = read_meter_wh(folder, self.household, *day_bounds(self.day, 1, ZONE)[0])
         self.file_wh = sum(self._true_wh)
         """The feed-in in the grid operator's file."""
 

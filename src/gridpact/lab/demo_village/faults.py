@@ -7,8 +7,10 @@ from dataclasses import dataclass
 from threading import Lock, Thread
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from gridpact.consensus.dpos.hardened.protocol import SCORE
 from gridpact.lab.demo_village.false_reading import FalseReading
 from gridpact.lab.demo_village.founding import PARTNERS
+from gridpact.lab.demo_village.presets import read_preset
 from gridpact.lab.demo_village.village import WITNESS
 from gridpact.lab.faults.block_edits import double_first_price
 from gridpact.lab.faults.equivocation import EQUIVOCATES
@@ -71,6 +73,8 @@ class Faults:
         self.last_switch: Switch | None = None
         self.forgery: Forgery | None = None
         self.false_reading = FalseReading(folder)
+        self.can_sign_twice = read_preset(folder).engine == SCORE.name
+        """Whether the engine bans a validator that equivocates. Raft would not even survive it."""
 
     def is_on(self, name: str) -> bool:
         """Return whether a validator's process is running."""

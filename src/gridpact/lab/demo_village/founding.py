@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import time
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from gridpact.community.actions.founding import Founding, create_community
+from gridpact.community.actions.voting import cast_vote, submit_proposal
 from gridpact.community.demo_guard import DEMO
 from gridpact.community.trading.grid_limits import GRID_LIMITS
 from gridpact.community.trading.validators import OPERATOR, Consortium, locate_local_validators
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.lab.demo_village.admission import BACKERS_PERCENT
+from gridpact.lab.demo_village.presets import PLAIN, Preset
 from gridpact.lab.demo_village.village import (
     FIRST_DAY,
     FIRST_TRADING_DAY,
@@ -25,12 +28,16 @@ from gridpact.lab.demo_village.village import (
     build_iban,
 )
 from gridpact.ledger.rules.genesis import Rehearsal
+from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.membership.settings import NODE, read_settings
 from gridpact.node.replica import write_settings
+from gridpact.node.signer.keyfile import unlock
 from gridpact.simulation.scenario import simbench
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    from gridpact.community.governance.drafts import ProposalDraft
 
 NAME = "Sonnfeld Energie"
 PARTNERS = tuple(name for name in BACKERS_PERCENT if name != OPERATOR)
@@ -38,12 +45,6 @@ GRID_G_PER_KWH = 363
 """Assumed emission factor of the public grid, in g of CO2 per kWh."""
 FOUNDING_S = 30
 """Real seconds that founding usually takes; the market clock reaches its start time after them."""
-ENGINE = "score-dpos"
-ONE_WAY_MS = 120
-"""The validators' bound on a message's delay, with which they wait six seconds for a proposer.
-
-They share one computer, on which all of them execute the end of a day at the same time.
-"""
 _OPENING_HOURS = 2
 OPENING_S = midnight_s(FIRST_TRADING_DAY, ZONE) - _OPENING_HOURS * SECONDS_PER_HOUR
 """The market time at which the ledger begins."""
@@ -59,7 +60,6 @@ name = "{NAME}"
 country = "DE"
 time_zone = "{ZONE.key}"
 language = "en"
-market = "auction"
 sharing_from = {FIRST_DAY}
 netting = true
 certificates = "granular"
@@ -80,7 +80,13 @@ email = "office@sonnfeld.example"
 
 
 def create_village(
-    folder: Path, speed: int, begin_hour: int, *, has_validators: bool = False, parent: str = ""
+    folder: Path,
+    speed: int,
+    begin_hour: int,
+    *,
+    has_validators: bool = False,
+    parent: str = "",
+    preset: Preset = PLAIN,
 ) -> None:
     """Create the community without members, and the folders of any partner validators.
 
@@ -91,33 +97,36 @@ def create_village(
     consortium = Consortium()
     if has_validators:
         consortium = Consortium(
-            ENGINE,
+            preset.engine,
             local_partners=len(PARTNERS),
             local_names=PARTNERS,
-            voting="scores",
+            voting=preset.voting,
             witness=WITNESS,
         )
     founding = Founding(
-        mechanism="auction",
+        mechanism=preset.market,
         first_day=FIRST_TRADING_DAY,
-        terms=_TERMS,
+        terms={**_TERMS, **preset.terms},
         rehearsal_speed=speed,
         rehearsal_clock=_set_clock(compute_begin_s(begin_hour), speed),
         grid_g_per_kwh=GRID_G_PER_KWH,
         grid=simbench.REFERENCE,
-        grid_limits=True,
+        grid_limits=preset is PLAIN,
         consortium=consortium,
     )
-    settings = f'parent = "{parent}"\n{_SETTINGS}' if parent else _SETTINGS
-    create_community(folder, settings, founding, None, _finish_folder)
+    settings = f'market = "{preset.market}"\n{_SETTINGS}'
+    if parent:
+        settings = f'parent = "{parent}"\n{settings}'
+    create_community(folder, settings, founding, None, partial(_finish_folder, preset))
     for home in locate_validators(folder).values():
-        write_settings(home, replace(read_settings(home), one_way_ms=ONE_WAY_MS))
+        write_settings(home, replace(read_settings(home), one_way_ms=preset.one_way_ms))
 
 
-def _finish_folder(folder: Path) -> None:
-    (folder / DEMO).touch()
-    # The grid is strong. Only so narrow a range of voltage limits the largest plants by day.
-    (folder / GRID_LIMITS).write_text("voltage_percent = 4\n", encoding="utf-8")
+def _finish_folder(preset: Preset, folder: Path) -> None:
+    (folder / DEMO).write_text(preset.paper, encoding="utf-8")
+    if (folder / GRID_LIMITS).exists():
+        # The grid is strong. Only so narrow a range of voltage limits the largest plants by day.
+        (folder / GRID_LIMITS).write_text("voltage_percent = 4\n", encoding="utf-8")
 
 
 def locate_validators(folder: Path) -> dict[str, Path]:
@@ -125,6 +134,13 @@ def locate_validators(folder: Path) -> dict[str, Path]:
     if not (folder / NODE).is_file():
         return {}
     return {OPERATOR: folder} | {name: locate_local_validators(folder) / name for name in PARTNERS}
+
+
+def pass_proposal(folder: Path, draft: ProposalDraft) -> None:
+    """Propose a change at a folder's node, and approve it there with its local partners' keys."""
+    number = submit_proposal(folder, unlock(folder / DUTY_KEY), draft).number
+    for home in sorted(locate_local_validators(folder).glob("*/")):
+        cast_vote(folder, unlock(home / DUTY_KEY), number, approves=True)
 
 
 def compute_begin_s(begin_hour: int) -> int:

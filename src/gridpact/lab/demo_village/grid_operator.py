@@ -14,12 +14,12 @@ from gridpact.community.office import INTERVAL_S, KEY, Office
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.community.witness.files import import_files
 from gridpact.energy.tables.calendar import midnight_s
+from gridpact.lab.demo_village.device_log import read_meter_wh
 from gridpact.lab.demo_village.village import (
     TRADING_DAY,
     WITNESS,
     ZONE,
-    list_households,
-    measure_wh,
+    match_households,
 )
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.duty import Job, Wake
@@ -44,11 +44,12 @@ def write_file(
     """
     start_s, end_s = midnight_s(days[0], ZONE), midnight_s(days[-1] + timedelta(days=1), ZONE)
     starts = [datetime.fromtimestamp(s, ZONE) for s in range(start_s, end_s, INTERVAL_S)]
+    people = read_people(folder)
     # Guests can admit members. These measure nothing, but a missing point would stop the billing.
-    holdings = (holding for person in read_people(folder) for holding in person.member.holdings)
+    holdings = (holding for person in people for holding in person.member.holdings)
     columns: dict[str, Sequence[int | str]] = {item.point: [0] * len(starts) for item in holdings}
-    for household in list_households():
-        import_wh, export_wh = measure_wh(household, start_s, end_s)
+    for _, household in match_households(people):
+        import_wh, export_wh = read_meter_wh(folder, household, start_s, end_s)
         columns[household.import_point] = import_wh
         if household.plant is not None:
             columns[household.export_point] = export_wh

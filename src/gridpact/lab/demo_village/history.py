@@ -14,7 +14,6 @@ from gridpact.community.actions.bookings import book
 from gridpact.community.actions.imports.gap_filling import plan_gap_filling
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.oversight import acknowledge_notices, plan_release, release_readings
-from gridpact.community.actions.voting import cast_vote, submit_proposal
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.notice_summaries import summarize_notices
@@ -24,12 +23,14 @@ from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.periods.mail import hand_over, letters_of
 from gridpact.community.trading.market_days import plan_day_billing
+from gridpact.community.trading.validators import OPERATOR
 from gridpact.energy.tables.calendar import days_between
-from gridpact.lab.demo_village.admission import FORECAST_DAYS
-from gridpact.lab.demo_village.founding import locate_validators
+from gridpact.lab.demo_village.founding import locate_validators, pass_proposal
 from gridpact.lab.demo_village.grid_operator import import_at_office, import_at_witness, write_file
+from gridpact.lab.demo_village.presets import read_preset
 from gridpact.lab.demo_village.village import (
     FIRST_DAY,
+    FORECAST_DAYS,
     SEED,
     TRADING_DAY,
     build_iban,
@@ -63,10 +64,7 @@ def name_deputy(homes: Mapping[str, Path]) -> None:
     """Let the validators name one of them to take over if the office is lost."""
     key = new_key(homes[DEPUTY] / DEPUTY_KEY, None)
     draft = ProposalDraft(policy=PolicyDraft(deputy=(DEPUTY, key.hex())))
-    first, *others = homes.values()
-    number = submit_proposal(first, unlock(first / DUTY_KEY), draft).number
-    for home in others:
-        cast_vote(home, unlock(home / DUTY_KEY), number, approves=True)
+    pass_proposal(homes[OPERATOR], draft)
 
 
 def write_history(folder: Path) -> None:
@@ -89,7 +87,8 @@ def write_history(folder: Path) -> None:
 
 def _import_days(folder: Path, days: Sequence[date], key: SigningKey) -> None:
     """Import the grid operator's file of some days, and wait for any witness."""
-    point, gaps = list_households()[SILENT_HOME - 1].import_point, sorted({*days} & {*OUTAGE})
+    point = list_households()[SILENT_HOME - 1].import_point
+    gaps = sorted({*days} & {*OUTAGE}) if SILENT_HOME in read_preset(folder).homes else []
     path = write_file(folder, days, [(point, day) for day in gaps])
     import_at_office(folder, path)
     if gaps:
@@ -134,8 +133,8 @@ def _collect(office: Office, issue_date: date, key: SigningKey, *, is_last: bool
     """Book a period's simulated bank statement; the last has late and unmatched payments."""
     items, rng = [due.item for due in dues(office)], Random(SEED)
     rows = []
-    if is_last:
-        by_transfer = [item for item in items if item.open_cents > 0 and item.mandate is None]
+    by_transfer = [item for item in items if item.open_cents > 0 and item.mandate is None]
+    if is_last and len(by_transfer) > LATE_PAYERS:
         *late, careless = rng.sample(by_transfer, LATE_PAYERS + 1)
         items = [item for item in items if item not in (*late, careless)]
         # One member rounds the amount up, pays from another account and forgets the reference.

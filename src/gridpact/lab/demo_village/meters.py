@@ -9,7 +9,8 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.trading.connections import name_meter
 from gridpact.core.codec import sha256
 from gridpact.core.model import Phase, Quality
-from gridpact.lab.demo_village.village import match_households, measure_wh
+from gridpact.lab.demo_village.device_log import read_meter_wh
+from gridpact.lab.demo_village.village import match_households
 from gridpact.ledger.days.derived_readings import list_meter_days
 from gridpact.ledger.rules.keys import UNBILLED
 from gridpact.ledger.rules.transactions import BatchPayload, SlotReading
@@ -45,7 +46,7 @@ class SimulatedMeters:
         """The simulated meters' assignments, keyed by each meter's public key."""
         for person, household in match_households(read_people(folder)):
             name, own_key = name_meter(person.id), SigningKey(derive_meter_seed(person.id, key))
-            report = partial(_report, person.id, household)
+            report = partial(_report, folder, person.id, household)
             self._meters[own_key.public] = Assignment(
                 name, Author(name, own_key.sign), market, report
             )
@@ -59,7 +60,7 @@ class SimulatedMeters:
         ]
 
 
-def _report(owner: str, household: Household, context: Context) -> Iterator[Request]:
+def _report(folder: Path, owner: str, household: Household, context: Context) -> Iterator[Request]:
     """Report the delivered slots that follow a meter's last reading."""
     for plan in context.list_plans():
         waiting = plan.list_waiting(Phase.METERED)
@@ -68,6 +69,8 @@ def _report(owner: str, household: Household, context: Context) -> Iterator[Requ
             sent = (start_s for start_s in waiting[::-1] if meter.list_readings(UNBILLED, start_s))
             first_s = next(sent, waiting.start - waiting.step) + waiting.step
             if first_s < waiting.stop:
-                energies_wh = zip(*measure_wh(household, first_s, waiting.stop), strict=True)
+                energies_wh = zip(
+                    *read_meter_wh(folder, household, first_s, waiting.stop), strict=True
+                )
                 readings = [SlotReading(Quality.MEASURED, *wh) for wh in energies_wh]
                 yield build_report(meter, first_s, BatchPayload(1, readings), "report", None)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass
-from datetime import date
+from datetime import date, timedelta
 from functools import cache
 from itertools import product
 from random import Random
@@ -15,7 +15,6 @@ import numpy as np
 from stdnum import iban
 
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.energy.tables.calendar import midnight_s
 from gridpact.simulation.scenario import simbench
 
 if TYPE_CHECKING:
@@ -30,6 +29,8 @@ FIRST_DAY = date(2026, 4, 1)
 """The day from which the village has shared its energy."""
 FIRST_TRADING_DAY = date(2026, 6, 29)
 """The day that is traded while the village is founded, so that its members have scores."""
+FORECAST_DAYS = [FIRST_TRADING_DAY - timedelta(days=age) for age in (4, 3, 2, 1)]
+"""Days from which agents forecast the first day. With that one, batteries have enough to plan."""
 TRADING_DAY = date(2026, 6, 30)
 """The day on which the demo begins. It ends a month, so a guest's trades are soon invoiced."""
 WITNESS = "town"
@@ -142,7 +143,7 @@ def _walk_streets(bus: str, previous: str, street: str) -> Iterator[tuple[str, s
 
 
 def measure_wh(household: Household, start_s: int, end_s: int) -> tuple[list[int], list[int]]:
-    """Return a household's import and export in each quarter-hour of a period."""
+    """Return a household's import and export in each quarter-hour, without any devices."""
     first = (start_s - _PROFILE_SHIFT_S - simbench.START_S) // simbench.INTERVAL_S
     intervals = np.arange(first, first + (end_s - start_s) // simbench.INTERVAL_S)
     # SimBench has five household profiles. Each home shifts its profile by up to three weeks,
@@ -154,19 +155,6 @@ def measure_wh(household: Household, start_s: int, end_s: int) -> tuple[list[int
             household.plant, intervals + _SUN_SHIFT_DAYS * _INTERVALS_PER_DAY
         )
     return np.maximum(net_wh, 0).tolist(), np.maximum(-net_wh, 0).tolist()
-
-
-def read_registers_wh(load_name: str, time_s: int) -> tuple[int, int]:
-    """Return a household's import and export from the start of the trading day until a time."""
-    household = next(home for home in list_households() if home.load.name == load_name)
-    start_s = midnight_s(TRADING_DAY, ZONE)
-    import_wh, export_wh = measure_wh(household, start_s, time_s + simbench.INTERVAL_S)
-    elapsed_s = (time_s - start_s) % simbench.INTERVAL_S
-
-    def add_up(slots_wh: list[int]) -> int:
-        return sum(slots_wh[:-1]) + sum(slots_wh[-1:]) * elapsed_s // simbench.INTERVAL_S
-
-    return add_up(import_wh), add_up(export_wh)
 
 
 def _read_wh(unit: simbench.GridUnit, intervals: IntArray) -> IntArray:

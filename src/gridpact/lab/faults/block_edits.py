@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from gridpact.core.codec import decode
+from gridpact.core.codec import Wire, decode
 from gridpact.core.errors import StoreError
 from gridpact.ledger.kernel.envelope import SALT_BYTES, Envelope, open_payload, sealed_payload
-from gridpact.ledger.rules.transactions import Kind, OrderBatchPayload, OrderPayload
+from gridpact.ledger.rules.transactions import BidPayload, Kind, OrderBatchPayload, OrderPayload
+from gridpact.markets.bilateral.acceptance import Acceptance
+from gridpact.markets.requests.terms import RequestPayload
 from gridpact.node.storage.errors import store_errors
 from gridpact.node.storage.store import DATABASE
 
@@ -20,6 +22,11 @@ if TYPE_CHECKING:
 
 LOCK_WAIT_S = 20.0
 """How long to wait while the validator stores a block."""
+_PRICED: dict[int, type[OrderPayload | RequestPayload | Acceptance]] = {
+    Kind.ORDER: OrderPayload,
+    Kind.REQUEST: RequestPayload,
+    Kind.ACCEPT_OFFER: Acceptance,
+}
 
 
 class BlockEdit(NamedTuple):
@@ -50,27 +57,31 @@ def double_first_price(ledger: Path) -> BlockEdit:
     )
     with store_errors(ledger), closing(_connect(ledger)) as database:
         for height, row, envelope, sealed in database.execute(query):
-            forged: OrderPayload | OrderBatchPayload
-            kind = decode(Envelope, envelope).kind
-            if kind == Kind.ORDER:
-                order = open_payload(OrderPayload, sealed)
-                forged = _double_price(order)
-            elif kind == Kind.ORDER_BATCH:
-                order, *others = open_payload(OrderBatchPayload, sealed).orders
-                forged = OrderBatchPayload([_double_price(order), *others])
-            else:
-                continue
-            price = order.price_micro_per_kwh
-            edit = BlockEdit(ledger, height, row, sealed, price, 2 * price)
-            break
+            price, forged = _double_price(decode(Envelope, envelope).kind, sealed)
+            if price and forged:
+                edit = BlockEdit(ledger, height, row, sealed, price, 2 * price)
+                break
         else:
             raise StoreError(f"{ledger}: has no order that could be edited")
     _store_payload(ledger, edit.row, sealed_payload(edit.original[:SALT_BYTES], forged))
     return edit
 
 
-def _double_price(order: OrderPayload) -> OrderPayload:
-    return replace(order, price_micro_per_kwh=2 * order.price_micro_per_kwh)
+def _double_price(kind: int, sealed: bytes) -> tuple[int, Wire | None]:
+    """Return a payload's first price and a copy with twice that, or 0 and None if it has none."""
+    if kind == Kind.ORDER_BATCH:
+        order, *others = open_payload(OrderBatchPayload, sealed).orders
+        price = order.price_micro_per_kwh
+        return price, OrderBatchPayload([replace(order, price_micro_per_kwh=2 * price), *others])
+    if kind == Kind.BID:
+        bid = open_payload(BidPayload, sealed).bid
+        price = bid.shortage_micro_per_kwh
+        return price, BidPayload(replace(bid, shortage_micro_per_kwh=2 * price))
+    if kind in _PRICED:
+        payload = open_payload(_PRICED[kind], sealed)
+        price = payload.price_micro_per_kwh
+        return price, replace(payload, price_micro_per_kwh=2 * price)
+    return 0, None
 
 
 def _store_payload(ledger: Path, row: int, sealed: bytes) -> None:

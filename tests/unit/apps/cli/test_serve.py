@@ -29,6 +29,13 @@ def test_a_port_that_is_taken_is_refused_before_an_address_is_shown(what, taken_
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.parametrize(("what", "paper"), [("--demo", "WANG23"), ("sonnfeld", "WANG24")])
+def test_a_paper_must_be_known_and_needs_the_demo(what, paper, tmp_path):
+    (port,) = free_ports("127.0.0.1", 1)
+    done = call("serve", what, "--paper", paper, "--port", port, cwd=tmp_path)
+    assert (done.code, "WANG24" in done.err, list(tmp_path.iterdir())) == (2, True, [])
+
+
 def test_only_the_demo_can_do_without_validators(tmp_path):
     (port,) = free_ports("127.0.0.1", 1)
     done = call("serve", "sonnfeld", "--no-validators", "--port", port, cwd=tmp_path)

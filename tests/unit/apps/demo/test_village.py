@@ -24,6 +24,7 @@ from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.registration.admission import plan_approval, propose_fields
 from gridpact.community.mail_server import send_text
 from gridpact.community.membership.applications import list_pending
+from gridpact.community.membership.battery_plans import find_mode_plan
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.community.payments.balances import dues
@@ -37,10 +38,13 @@ from gridpact.ledger.days.trading import TradedDay, traded_key
 from gridpact.ledger.rules.grid_limits import has_grid_limits
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.timetable import schedule_key
+from gridpact.operations.agents.controller import Mode
 from gridpact.operations.certificates import find_last_final_day
+from gridpact.operations.view import read_ledger
 from gridpact.simulation.scenario import simbench
 
 SELLER = "m3"
+BATTERY = "m14"
 
 
 def at(hour, minute=0):
@@ -146,9 +150,16 @@ def test_the_first_day_is_final_with_certificates_and_carbon(folder):
     assert view.keys("carbon/")
 
 
-def test_a_meter_shows_the_sum_of_its_readings(site, client):
-    slots = site.folder.history.read_slots(SELLER, TRADING_DAY)
-    assert client.get(f"/api/homes/{SELLER}/meter").json() == {
+def test_a_battery_plans_from_the_days_that_were_shared_before_trading(folder):
+    with read_ledger(folder / "ledger") as view:
+        plan = find_mode_plan(folder, view, BATTERY, at(8))
+    assert Mode.DISCHARGE in {slot.mode for slot in plan.slots.values()}
+
+
+@pytest.mark.parametrize("member", [SELLER, BATTERY])
+def test_a_meter_shows_the_sum_of_its_readings(site, client, member):
+    slots = site.folder.history.read_slots(member, TRADING_DAY)
+    assert client.get(f"/api/homes/{member}/meter").json() == {
         "time_s": at(8),
         "import_wh": sum(slot.import_wh for slot in slots),
         "export_wh": sum(slot.export_wh for slot in slots),
@@ -181,13 +192,17 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     run("community", "instruct", folder, SELLER, "--set", "sell_above=8.5")
     run("community", "instruct", folder, "m1", "--set", "buy_below=8")
     run("community", "meter", folder, "m2", "--revoke")
+    run("community", "instruct", folder, "m5", "--set", "buy_certificates_below=5")
     asyncio.run(node.run_until(at(9, 10)))
+    assert read_certificates(Office.open(folder).view, "m5", "2026-06").trades
     site = open_site(folder, is_demo=True)
     site.accounts.close()
     # The silent meter delays the others' slots by one.
     live = site.folder.history.read_community_slots(TRADING_DAY)
     assert live[-1].start_s == at(8, 30)
     asyncio.run(node.run_until(at(27)))
+    # The battery's plan sells after sunset, which following the meter would never do.
+    assert any(slot.sold_wh for slot in list_slots(folder, BATTERY) if slot.start_s >= at(22))
     # The file has settled the day as the devices had shown it, and has the silent meter's values.
     settled = site.folder.history.read_community_slots(TRADING_DAY)
     assert (len(settled), settled[31].sold_wh) == (96, live[31].sold_wh)

@@ -32,7 +32,10 @@ def switch_validator(request: WebRequest, name: FromPath[str], power: FromPath[s
 @post("/demo/blocks/sign-twice", sync_to_thread=True)
 def sign_twice(request: WebRequest) -> Redirect:
     """Let a validator sign two blocks for the same height."""
-    _get_faults(request).sign_twice()
+    faults = _get_faults(request)
+    if not faults.can_sign_twice:
+        raise NotFoundException
+    faults.sign_twice()
     return redirect(request, PAGE)
 
 

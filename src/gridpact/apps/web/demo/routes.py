@@ -19,7 +19,7 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.lab.demo_village.village import read_registers_wh
+from gridpact.lab.demo_village.device_log import read_registers_wh
 from gridpact.simulation.live import MeterRegisters
 
 _ROLES = {"office": Role.OPERATOR, "auditor": Role.AUDITOR}
@@ -72,7 +72,7 @@ async def read_meter(request: WebRequest, name: FromPath[str]) -> MeterRegisters
 
     def read_registers() -> MeterRegisters:
         home, now_s = _find_home(request, name), int(context.now.timestamp())
-        return MeterRegisters(now_s, *read_registers_wh(home.profile, now_s))
+        return MeterRegisters(now_s, *read_registers_wh(context.folder.path, home.profile, now_s))
 
     return await sync_to_thread(read_registers)
 

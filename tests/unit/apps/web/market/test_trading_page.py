@@ -20,7 +20,8 @@ from gridpact.apps.web.market.auction import read_auction
 from gridpact.core.codec import decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Phase, SharedEnergy, Side, SlotState
-from gridpact.lab.demo_village.village import ZONE, list_households, measure_wh
+from gridpact.lab.demo_village.device_log import read_meter_wh
+from gridpact.lab.demo_village.village import ZONE, list_households
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.operations.view import read_ledger
 
@@ -59,7 +60,10 @@ def test_the_demo_shows_homes_curves_and_the_block_of_its_trades(guest, village)
     text = read_text(guest)
     with read_ledger(village / "ledger") as view:
         cleared = view.value(f"slot/community/{CLEARED_S}")
-    measured = [measure_wh(home, CLEARED_S - 1800, CLEARED_S - 900) for home in list_households()]
+    measured = [
+        read_meter_wh(village, home, CLEARED_S - 1800, CLEARED_S - 900)
+        for home in list_households()
+    ]
     import_wh, export_wh = (sum(sides[side][0] for sides in measured) for side in (0, 1))
     assert f"running on {round(100 * export_wh / import_wh)}% local power" in text
     assert f"neighbours take {4 * import_wh / 1000:.1f} kW" in text

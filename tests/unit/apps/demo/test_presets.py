@@ -1,0 +1,114 @@
+"""Each paper's demo, founded in one process by the replicas of its engine."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+from tests.support.site_client import connect
+
+from gridpact.apps.demo.processes import Village
+from gridpact.apps.demo.server import open_village_site
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import LEDGER, MARKET
+from gridpact.community.views.standing import read_standing
+from gridpact.core.model import Agreement, SlotState
+from gridpact.lab.demo_village.device_log import list_device_slots
+from gridpact.lab.demo_village.faults import Faults
+from gridpact.lab.demo_village.founding import compute_begin_s, create_village, locate_validators
+from gridpact.lab.demo_village.opening import open_market
+from gridpact.lab.demo_village.presets import PAPERS
+from gridpact.lab.demo_village.village import match_households
+from gridpact.lab.faults.block_edits import double_first_price
+from gridpact.ledger.rules.keys import position_key, slot_key
+from gridpact.node.devnet import Devnet
+from gridpact.node.engine.identity import stored_engine
+from gridpact.node.verification.audit import audit_ledger
+from gridpact.operations.view import read_ledger
+
+BEGIN_HOUR = 4
+FIRST_S, MIDNIGHT_S, END_S = map(compute_begin_s, (-24, 0, BEGIN_HOUR))
+
+
+def list_traded_slots(view):
+    return [slot for slot in view.scan(f"slot/{MARKET}/", SlotState).values() if slot.traded_wh]
+
+
+def check_contracts(folder, view):
+    standings = [read_standing(view, person.id) for person in read_people(folder)]
+    assert any(standing.total_nano < 0 for standing in standings)
+    assert any(standing.score != standings[0].score for standing in standings)
+    assert len({weight for _, weight in view.value("election").weights}) > 1
+    assert view.keys("certificate-trades/")
+    assert len(view.keys("allowances/")) == len(standings)
+
+
+def check_auction(_, view):
+    slots = list_traded_slots(view)
+    assert any(0 < slot.second_stage_wh < slot.traded_wh for slot in slots)
+    prices = [slot.turnover_nano // slot.traded_wh for slot in slots]
+    assert max(prices) - min(prices) > 50_000
+    assert len(view.value("election").weights) == 4
+
+
+def check_carbon(folder, view):
+    assert len(view.keys("slot-carbon/")) == 96
+    assert len({home.street for _, home in match_households(read_people(folder))}) == 8
+
+
+def check_requests(folder, view):
+    slots = list_device_slots(folder, FIRST_S, MIDNIGHT_S)
+    charged_wh = sum(slot.car_wh for slot in slots)
+    assert charged_wh == sum(slot.usual_car_wh for slot in slots)
+    assert sum(slot.car_wh for slot in slots if not slot.usual_car_wh) > charged_wh / 2
+    # Before sunrise, only a battery that follows its plan has anything to sell.
+    assert view.value(slot_key(MARKET, END_S)).traded_wh > 0
+    assert min(slot.battery_wh for slot in list_device_slots(folder, MIDNIGHT_S, END_S)) < -100
+
+
+def check_bargain(folder, view):
+    members = {home.number: person.id for person, home in match_households(read_people(folder))}
+    slots = list_device_slots(folder, MIDNIGHT_S, END_S)
+    assert len(members) == 4
+    assert any(slot.battery_wh for slot in slots)
+    assert any(slot.generator_wh for slot in slots)
+    for slot in slots:
+        agreed = view.get(
+            position_key("agreements", members[slot.number], MARKET, slot.start_s), Agreement
+        )
+        assert slot.battery_wh == agreed.charge_wh - agreed.discharge_wh
+
+
+EXPECTED = {
+    "XIONG23": ("bilateral", "weighted-raft", check_contracts),
+    "WANG24": ("auction", "score-dpos", check_auction),
+    "SUN23": ("auction", "improved-pbft", check_carbon),
+    "CESDT23": ("requests", "pbft", check_requests),
+    "AEPS22": ("microgrid", "sdbft", check_bargain),
+}
+
+
+@pytest.mark.parametrize("paper", PAPERS)
+def test_a_papers_market_trades_on_its_engine(paper, tmp_path):
+    market, engine, check = EXPECTED[paper]
+    folder = tmp_path / "village"
+    create_village(folder, 1, BEGIN_HOUR, has_validators=True, preset=PAPERS[paper])
+    asyncio.run(open_market(folder, BEGIN_HOUR))
+    with read_ledger(folder / LEDGER) as view:
+        assert (view.genesis.markets[0].mechanism, stored_engine(view.store)) == (market, engine)
+        assert len(list_traded_slots(view)) > 10
+        check(folder, view)
+    assert audit_ledger(folder / LEDGER).violations == []
+
+    homes = locate_validators(folder)
+    faults = Faults(Devnet(list(homes.values())), folder)
+    site = open_village_site(Village(folder, bool, faults))
+    with connect(site) as client:
+        assert client.get("/").status_code == 200
+        is_offered = "/demo/blocks/sign-twice" in client.get("/network").text
+        client.post("/demo/blocks/sign-twice", follow_redirects=False)
+    site.accounts.close()
+    assert is_offered == faults.signs_twice == (engine == "score-dpos")
+
+    edit = double_first_price(homes["town"] / LEDGER)
+    assert str(edit.height) in audit_ledger(edit.ledger).violations[0]
