@@ -53,6 +53,8 @@ def capture_pages(page: Page, address: str) -> None:
     page.request.post(f"{address}/homes/m20")
     page.goto(f"{address}/me")
     page.screenshot(path=PICTURES / "member.png")
+    page.goto(f"{address}/me/trading")
+    page.screenshot(path=PICTURES / "trading.png")
 
 
 def create_copy(page: Page, folder: Path, target: Path) -> str:

@@ -259,30 +259,32 @@ def invite_ada(office: KeyboardUser) -> str:
 def sign_in(ada: KeyboardUser, invitation: str) -> None:
     ada.open(invitation, "Choose a password")
     ada.type({"New password": PASSWORD})
-    ada.press("Save", "Your price limits")
+    ada.press("Save", "Your trading")
     ada.navigate("Account", "Sign out")
     ada.press("Sign out", "Sign in")
     ada.press("Sign in", "Forgot your password?")
     ada.type({"E-mail address or name": "ada@example.org", "Password": PASSWORD})
-    ada.press("Sign in", "Your price limits")
+    ada.press("Sign in", "Your trading")
 
 
 def set_limit_and_see_it_trade(ada: KeyboardUser) -> None:
-    ada.press("Your price limits", "Buy up to")
-    ada.type({"Buy up to": "21.5", "Own bid": "20.5"})
+    ada.press("Your trading", "Bid up to")
+    ada.expand("Choose your own quote")
+    ada.type({"Bid up to": "26.5", "Own bid": "25.5"})  # with a network fee of 5 ct
     ada.press("Save limits", "Your price limits are saved")
-    ada.press("Offers and trades", "Open orders")
+    ada.expand("Orders and trades")
     # The page refreshes itself. A night without sun lasts about 100 seconds.
-    trade = ada.page.locator("#trades li", has_text=re.compile(r"Bought.*up to 21\.5", re.DOTALL))
-    # The price is the middle between that bid and Sun's default offer of 17.5 ct.
-    assert trade.first.locator("b.num").inner_text().split() == ["19.0", "ct/kWh"]
-    ada.see("Bought in the market")
+    trade = ada.page.locator("#trades li", has_text=re.compile(r"Bought.*up to 26\.5", re.DOTALL))
+    # The price is the middle between that bid and Sun's default offer of 17.5 ct plus the fee.
+    assert trade.first.locator("b.num").inner_text().split() == ["24.0", "ct/kWh"]
+    ada.see("Open orders")
 
 
 def check_invoice(ada: KeyboardUser, check_code: str) -> None:
     ada.navigate("Invoices", "€84.70")  # 43.40 for May and 41.30 for June
     ada.press("June 2026", "€41.30")
-    ada.press("Check it yourself", "Check code")
+    ada.expand("Check it yourself")
+    ada.press("Open the checker", "Check code")
     ada.page.locator("#drop.filled").wait_for()
     ada.type({"2. The check code": check_code})
     ada.page.keyboard.press("Enter")

@@ -323,7 +323,7 @@ def download_invoice(buyer: User, invoice: Invoice) -> Path:
     buyer.navigate("Invoices", "You owe")
     assert f"You owe €{OWED[invoice.buyer]}" in buyer.read()
     kind = "Gift statement" if invoice.total == "0.00" else "Invoice"
-    buyer.press(f"{invoice.month} 2026 {kind} {invoice.number}", "Check against the records")
+    buyer.press(f"{invoice.month} 2026 {kind} {invoice.number}", "Who vouches for it")
     path = buyer.save("Download PDF")
     for text in (buyer.read(), read_pdf(path)):
         # The page has the multiplication sign and the days between quantity and amount.

@@ -1,15 +1,16 @@
-"""The pages of members' standing, for each member and for the office."""
+"""Members' standing, on the office's pages and as a part of each member's trading page."""
 
 from __future__ import annotations
 
 from datetime import datetime
 from functools import partial
+from typing import Any
 
 from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
+from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -25,9 +26,8 @@ from gridpact.core.text.translation import Message
 from gridpact.operations.view import LedgerView
 
 
-@get("/me/standing", guards=MEMBERS_ONLY, sync_to_thread=True)
-def show_own_standing(request: WebRequest) -> Response[str]:
-    """Show the member's score, contracts, damages and fines. Other members stay pseudonyms."""
+def describe_own_standing(request: WebRequest, path: str) -> dict[str, Any]:
+    """Return the template's values for the member's standing. Other members stay pseudonyms."""
     context = get_context(request)
     member = require_person(context).id
     translator, snapshot = context.translator, context.community.read()
@@ -35,7 +35,7 @@ def show_own_standing(request: WebRequest) -> Response[str]:
         other: translator.render(Message("Member {id}", id=other)) for other in snapshot.people
     }
     names[member] = snapshot.people[member].member.name
-    return _render_standing(request, member, names, "/me/standing")
+    return _describe_standing(request, member, names, path)
 
 
 @get("/members/{member_id:str}/standing", sync_to_thread=True)
@@ -43,7 +43,8 @@ def show_standing(request: WebRequest, member_id: FromPath[str]) -> Response[str
     """Show the office a member's standing."""
     find_member(request, member_id)
     path = f"{PATH}/{member_id}/standing"
-    return _render_standing(request, member_id, _list_names(request), path)
+    values = _describe_standing(request, member_id, _list_names(request), path)
+    return render(request, "office/members/standing.html", **values)
 
 
 @get("/members/standing", sync_to_thread=True)
@@ -82,30 +83,27 @@ def _choose_period(
     chosen = next((item for item in periods if item.name == name), find_next_invoiced(periods))
     format_period = context.translator.format_period
     tabs = [
-        (format_period(*calendar.days_of(item.name)), f"{path}?period={item.name}", None)
+        (format_period(*calendar.days_of(item.name)), f"{path}?period={item.name}#standing", None)
         for item in periods
     ]
     return chosen, tabs
 
 
-def _render_standing(
+def _describe_standing(
     request: WebRequest, member: str, names: dict[str, str], path: str
-) -> Response[str]:
+) -> dict[str, Any]:
     context = get_context(request)
     with context.folder.read_ledger() as view:
         period, tabs = _choose_period(request, view, path)
         standing = read_standing(view, member, period.days if period else [])
         market = view.genesis.markets[0]
-    return render(
-        request,
-        "member/standing.html",
-        standing=standing,
-        names=names,
-        period=period,
-        tabs=tabs,
-        path=path,
-        labels=PENALTY_LABELS,
-        market=market,
-        is_office=path.startswith(PATH),
-        to_local=partial(datetime.fromtimestamp, tz=context.now.tzinfo),
-    )
+    return {
+        "standing": standing,
+        "names": names,
+        "period": period,
+        "tabs": tabs,
+        "path": path,
+        "labels": PENALTY_LABELS,
+        "market": market,
+        "to_local": partial(datetime.fromtimestamp, tz=context.now.tzinfo),
+    }

@@ -89,7 +89,7 @@ def test_validators_that_cannot_vote_do_not_confirm(folder, monkeypatch):
 
 def test_a_member_votes_on_its_page_and_by_command(folder):
     with browse(folder, "m1") as client:
-        assert 'href="/me/vote"' in client.get("/me").text
+        assert 'href="/me/trading"' in client.get("/me").text
         assert read_form(client.get("/me/vote"), "vote")["backed"] == ["validator-2"]
         page = client.post("/me/vote", data={"backed": "operator", "ballot": PARTNERS[:2]})
         assert read_form(page, "vote")["ballot"] == PARTNERS[:2]

@@ -47,7 +47,7 @@ def test_the_table_limits_offers_only_where_it_knows_the_plant(tmp_path):
     with browse(folder, "m2") as client:
         assert "at most 0.4 kW" in client.get("/me/contracts").text
         switch_member(client, "m1")
-        assert "cannot offer" in client.get("/me/contracts").text
+        assert "offer-limit" not in client.get("/me/contracts").text
     # Ada starts to feed in, with a plant whose power nobody has entered.
     admit(folder, with_power("", "").replace("Verbrauch", "beides", 1))
     assert read_output_w(folder, "m1") is None

@@ -107,7 +107,7 @@ def _require_reporting_token(connection: ASGIConnection[Any, Any, Any, Any], _: 
     site: Site = connection.app.state.site
     if not read_tokens.is_reporting_token(site.accounts, _authenticate(connection)[1]):
         text = (
-            "This token is read-only. Describe your battery at /me/contracts, or in a sharing "
+            "This token is read-only. Describe your battery at /me/trading, or in a sharing "
             "community at /me/schedule. Then create a token at /account that may report a "
             "state of charge."
         )

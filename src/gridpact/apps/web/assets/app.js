@@ -1,6 +1,8 @@
 // Conveniences for all pages, which also work without this script.
 const REFRESH_MS = 3000;
 const COPIED_MS = 2000;
+const MICRO_PER_CENT = 10000;
+const sliders = document.querySelectorAll(".gauge input");
 
 function listDisclosures(element) {
   return [element, ...element.querySelectorAll("details")].filter((item) => item.matches("details"));
@@ -25,6 +27,7 @@ async function refresh() {
       element.replaceWith(current);
       if (successor) successor.focus({ preventScroll: true });
     }
+    sliders.forEach(previewLimit);
   }
   setTimeout(refresh, REFRESH_MS);
 }
@@ -49,6 +52,32 @@ async function copyText(button) {
   setTimeout(() => (button.textContent = button.dataset.label), COPIED_MS);
 }
 
+// Moves a slider to the price in its field, and counts the day's prices within that limit.
+function previewLimit(slider) {
+  const limit = slider.closest(".limit");
+  const field = limit.querySelector(".price input");
+  const buys = field.name === "full_buy_below";
+  const typed = parseFloat(field.value.replace(",", "."));
+  slider.value = Number.isNaN(typed) ? slider[buys ? "max" : "min"] : typed;
+  const position = `${(100 * (slider.value - slider.min)) / (slider.max - slider.min || 1)}%`;
+  limit.querySelector(".accepted").setAttribute("x2", position);
+  limit.querySelector(".knob").setAttribute("cx", position);
+  const count = limit.querySelector("[data-prices]");
+  const edge = Math.round(typed * MICRO_PER_CENT);
+  // An empty field gives NaN, which excludes no price.
+  const isWithin = (price) => !(buys ? price > edge : price < edge);
+  if (count) count.textContent = count.dataset.prices.split(" ").map(Number).filter(isWithin).length;
+}
+
+for (const slider of sliders) {
+  const limit = slider.closest(".limit");
+  slider.hidden = false;
+  slider.addEventListener("input", () => {
+    limit.querySelector(".price input").value = slider.value.replace(".", slider.dataset.decimal);
+  });
+  limit.addEventListener("input", () => previewLimit(slider));
+  previewLimit(slider);
+}
 for (const button of document.querySelectorAll("[data-copy]")) {
   button.hidden = false;
   button.ariaLive = "polite";

@@ -18,6 +18,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.member_devices import ReplaceInstructions
 from gridpact.community.agents import may_sign_for, read_instructions
+from gridpact.community.member_types import Person
 from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.office import Office
 from gridpact.core.errors import GridpactError, InputError
@@ -93,27 +94,36 @@ def change_instructions(request: WebRequest, changes: Mapping[str, Any], form: F
     """Update the member's standing instructions; None resets a key, and errors go to the form."""
     context = get_context(request)
     person = require_person(context)
-
-    def replace(office: Office) -> None:
-        table: dict[str, Any] = {}
-        with suppress(InputError):  # Unreadable instructions must stay replaceable.
-            stored = read_instructions(office, person)
-            parse_instructions(load_agent(office.market.mechanism).instructions, stored)
-            table = stored
-        table = {name: value for name, value in {**table, **changes}.items() if value is not None}
-        session = open_session(request, office)
-        perform(ReplaceInstructions(person, table), session, identify_request(request))
-
     try:
         # Only the member's key signs, so this need not wait while the office closes a period.
         with _changing:
-            replace(context.community.source.open_office())
+            office = context.community.source.open_office()
+            action = merge_instructions(office, person, changes)
+            perform(action, open_session(request, office), identify_request(request))
     except NodeDownError as error:
         form.add_problems(error)
     except GridpactError as error:
         # The reason can name the server's files or other members, so only the log gets it.
         _log.error("cannot store a member's instructions", member=person.id, reason=str(error))
         form.problems.append(Message("The market did not accept the change. Try again later."))
+
+
+def read_valid_instructions(office: Office, person: Person) -> tuple[dict[str, Any], Instructions]:
+    """Return a member's stored keys and their parsed form, or the defaults if they are invalid."""
+    schema = load_agent(office.market.mechanism).instructions
+    with suppress(InputError):  # Unreadable instructions must stay replaceable.
+        stored = read_instructions(office, person)
+        return stored, parse_instructions(schema, stored)
+    return {}, schema()
+
+
+def merge_instructions(
+    office: Office, person: Person, changes: Mapping[str, Any]
+) -> ReplaceInstructions:
+    """Return the action that changes some of a member's instructions; None resets a key."""
+    stored, _ = read_valid_instructions(office, person)
+    table = {name: value for name, value in {**stored, **changes}.items() if value is not None}
+    return ReplaceInstructions(person, table)
 
 
 def format_input(translator: Translator, value: float | Decimal) -> str:

@@ -10,6 +10,8 @@ from typing import NamedTuple
 from gridpact.apps.web.charts.labels import Anchor
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.member.periods import Period
+from gridpact.community.invoicing import Document
+from gridpact.community.invoicing.pdf import DAYS_MAX
 from gridpact.community.views.energy.types import (
     Slot,
     SlotQuality,
@@ -17,13 +19,16 @@ from gridpact.community.views.energy.types import (
     add_totals,
     sum_by_month,
 )
-from gridpact.core.text.translation import Energy, Translator
+from gridpact.core.model import Side
+from gridpact.core.text.translation import Energy, Message, Translator
 from gridpact.core.units import SECONDS_PER_HOUR, WH_PER_KWH
 
 _LABEL_EVERY_HOURS, _LABEL_EVERY_DAYS = 6, 7
 _LABEL_GAP_S, _LAST_LABEL_GAP_S = 3 * SECONDS_PER_HOUR, 5 * SECONDS_PER_HOUR
 """The room that two labels need on a phone. The last one ends at its time, and so needs more."""
 _HEIGHT = 140
+SMALL_HEIGHT = 100
+UNITS = {Side.BID: Message("kWh used"), Side.OFFER: Message("kWh fed in")}
 
 
 class _Bar(NamedTuple):
@@ -50,44 +55,84 @@ def sum_slots(slots: Sequence[Slot]) -> Totals:
     )
 
 
-def draw_day(translator: Translator, day: date, slots: Sequence[Slot], now: datetime) -> Plot:
-    """Draw a day by the hour. With daylight saving time, it can have 23 or 25 of them."""
+class DayAxis(NamedTuple):
+    """A day as a horizontal axis in Unix seconds. With summer time, it can have 23 or 25 hours."""
+
+    bounds: tuple[int, int]
+    ticks: list[tuple[int, str]]
+    bar_s: int
+    """Width of a bar: an hour, or a slot if that is longer."""
+
+    def find_bar(self, time_s: int) -> int:
+        """Return the start of the bar that contains a moment."""
+        return time_s - (time_s - self.bounds[0]) % self.bar_s
+
+
+def build_day_axis(
+    translator: Translator, day: date, slots: Sequence[Slot], now: datetime
+) -> DayAxis:
+    """Return the axis of a day that has these settled slots."""
     zone = now.tzinfo
     start_s, end_s = (
         int(datetime.combine(day + timedelta(days), time(), zone).timestamp()) for days in (0, 1)
     )
-    # A scenario's result does not record its time zone, so its days may not begin at midnight.
-    shift_s = min(0, slots[0].start_s - start_s) or max(0, slots[-1].end_s - end_s)
+    shift_s = 0
+    bar_s = SECONDS_PER_HOUR
+    if slots:
+        # A scenario's result does not record its time zone, so its days may not begin at midnight.
+        shift_s = min(0, slots[0].start_s - start_s) or max(0, slots[-1].end_s - end_s)
+        bar_s = max(bar_s, slots[0].end_s - slots[0].start_s)
     start_s, end_s = start_s + shift_s, end_s + shift_s
-    width_s = max(SECONDS_PER_HOUR, slots[0].end_s - slots[0].start_s)
-    by_start: dict[int, list[Slot]] = defaultdict(list)
-    for slot in slots:
-        by_start[slot.start_s - (slot.start_s - start_s) % width_s].append(slot)
-
-    def format_time(time_s: int) -> str:
-        return translator.format_time(datetime.fromtimestamp(time_s, zone))
-
-    bars = [
-        _Bar(first_s + width_s / 2, width_s, format_time(first_s), sum_slots(own))
-        for first_s, own in by_start.items()
-    ]
     ticks = [
-        (time_s, format_time(time_s))
+        (time_s, translator.format_time(moment))
         for time_s in range(start_s, end_s - SECONDS_PER_HOUR, SECONDS_PER_HOUR)
-        if datetime.fromtimestamp(time_s, zone).hour % _LABEL_EVERY_HOURS == 0
+        if (moment := datetime.fromtimestamp(time_s, zone)).hour % _LABEL_EVERY_HOURS == 0
     ]
     ticks += [] if shift_s else [(end_s, "24:00")]
-    if not start_s < (now_s := int(now.timestamp())) < end_s:
-        return _draw(translator, bars, (start_s, end_s), ticks)
-    # On the time axis, "Now" covers no value. It takes the place of the times beside it.
-    ticks = [
-        (time_s, text)
-        for time_s, text in ticks
-        if abs(time_s - now_s) >= (_LAST_LABEL_GAP_S if time_s == end_s else _LABEL_GAP_S)
-    ]
-    ticks = sorted([*ticks, (now_s, translator.gettext("Now"))])
-    plot = _draw(translator, bars, (start_s, end_s), ticks)
-    plot.add_guide((now_s, float(plot.y_ticks[0])), (now_s, float(plot.y_ticks[-1])))
+    if start_s < (now_s := int(now.timestamp())) < end_s:
+        # On the time axis, "Now" covers no value. It takes the place of the times beside it.
+        ticks = [
+            (time_s, text)
+            for time_s, text in ticks
+            if abs(time_s - now_s) >= (_LAST_LABEL_GAP_S if time_s == end_s else _LABEL_GAP_S)
+        ]
+        ticks = sorted([*ticks, (now_s, translator.gettext("Now"))])
+    return DayAxis((start_s, end_s), ticks, bar_s)
+
+
+def draw_day(translator: Translator, day: date, slots: Sequence[Slot], now: datetime) -> Plot:
+    """Draw a day by the hour."""
+    axis = build_day_axis(translator, day, slots, now)
+    by_start: dict[int, list[Slot]] = defaultdict(list)
+    for slot in slots:
+        by_start[axis.find_bar(slot.start_s)].append(slot)
+    bars = []
+    for first_s, own in by_start.items():
+        label = translator.format_time(datetime.fromtimestamp(first_s, now.tzinfo))
+        bars.append(_Bar(first_s + axis.bar_s / 2, axis.bar_s, label, sum_slots(own)))
+    plot = _draw(translator, bars, axis.bounds, axis.ticks)
+    if axis.bounds[0] < (now_s := int(now.timestamp())) < axis.bounds[1]:
+        plot.add_guide((now_s, float(plot.y_ticks[0])), (now_s, float(plot.y_ticks[-1])))
+    return plot
+
+
+def draw_document(translator: Translator, document: Document, description: str) -> Plot:
+    """Draw the energy that an invoice or credit note states, by the day or else by the month."""
+    sums = {
+        item.day: Totals(import_wh=item.community_wh + item.grid_wh, bought_wh=item.community_wh)
+        for item in document.days
+    }
+    labels = [str(day.day) for day in sums]
+    if len(sums) > DAYS_MAX:
+        sums = sum_by_month(sums)
+        labels = [translator.format_month(month, short=True) for month in sums]
+    x_ticks = list(enumerate(labels))[:: max(1, len(labels) // 4)]
+    y_ticks = choose_ticks(0, max(totals.import_wh for totals in sums.values()) / WH_PER_KWH, 3)
+    unit = translator.render(UNITS[Side.BID if document.kind == "invoice" else Side.OFFER])
+    plot = Plot(description, unit, (-0.5, len(sums) - 0.5), y_ticks, x_ticks, SMALL_HEIGHT)
+    for index, totals in enumerate(sums.values()):
+        parts = (totals.bought_wh, "f-community"), (totals.grid_import_wh, "f-grid")
+        plot.add_stack(index, ((energy_wh / WH_PER_KWH, style) for energy_wh, style in parts))
     return plot
 
 

@@ -30,7 +30,7 @@ CERTIFICATE_KEYS = {
     "sell_certificates_above",
     "buy_certificates_below",
 }
-_ON_OTHER_PAGES = {*LIMITS, *QUOTES, "buy_allowances_below", "sell_allowances_above"}
+_ALLOWANCE_KEYS = {"buy_allowances_below", "sell_allowances_above"}
 _MONDAY = date(2024, 1, 1)
 Kind = Literal["flag", "number", "text", "choice", "weekdays", "numbers", "members"]
 
@@ -67,9 +67,18 @@ class Group:
 
 
 def list_groups(
-    instructions: Instructions, translator: Translator, *, has_certificates: bool
+    instructions: Instructions,
+    translator: Translator,
+    *,
+    has_certificates: bool,
+    has_allowances: bool = False,
 ) -> list[Group]:
     """Return the form's field groups: top-level keys, each stored TOML table, and blank tables."""
+    hidden = {*LIMITS, *QUOTES}
+    if not has_certificates:
+        hidden |= CERTIFICATE_KEYS
+    if not has_allowances:
+        hidden |= _ALLOWANCE_KEYS
     schema: Any = inspect.type_info(type(instructions))
     values, groups = msgspec.to_builtins(instructions), [Group()]
     for entry in schema.fields:
@@ -83,7 +92,7 @@ def list_groups(
                 _build_group(key, number, item, table, translator)
                 for number, table in enumerate(tables, 1)
             )
-        elif key not in _ON_OTHER_PAGES and (has_certificates or key not in CERTIFICATE_KEYS):
+        elif key not in hidden:
             groups[0].fields.append(_build_field(key, entry, values[key], translator))
     groups[0].fields.sort(key=lambda control: list(LABELS).index(control.key))
     return groups

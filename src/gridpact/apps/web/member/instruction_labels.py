@@ -7,7 +7,7 @@ from typing import NamedTuple
 from gridpact.core.text.translation import Message
 
 PRICE = "price"
-"""Stands for the price unit of the site's currency."""
+"""Stands for the price unit of the site's currency, as `price/kg` does for allowances."""
 
 
 class Label(NamedTuple):
@@ -42,6 +42,8 @@ LABELS = {
         PRICE,
         Message("If empty, none are bought."),
     ),
+    "buy_allowances_below": Label(Message("Buy missing allowances for at most"), "price/kg"),
+    "sell_allowances_above": Label(Message("Sell spare allowances for at least"), "price/kg"),
     "annual_kwh": Label(Message("Annual consumption"), "kWh", _UNTIL_READINGS),
     "plant_kw": Label(Message("Peak power of the solar plant"), "kW", _UNTIL_READINGS),
     "contract_percent": Label(

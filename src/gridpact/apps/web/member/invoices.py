@@ -9,12 +9,14 @@ from typing import Any, Literal, NamedTuple
 from litestar import MediaType, Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
+from msgspec import UNSET
 from stdnum import iban
 from stdnum.ch import esr
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
+from gridpact.apps.web.member.energy_chart import draw_document
 from gridpact.apps.web.member.payment_state import (
     PaymentState,
     describe_payment,
@@ -40,6 +42,7 @@ from gridpact.community.views.document_texts import translate_document
 from gridpact.community.views.meters import list_meters
 from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.snapshot import Snapshot
+from gridpact.community.views.summary.documents import explain_saving
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.kernel.proofs import ProofError
@@ -119,10 +122,20 @@ def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
         raise NotFoundException
     snapshot = context.community.read()
     settings = snapshot.office.settings
+    document = row.document
+    details = _read_details(context, row)
+    chart = details.texts["chart"]
+    saving = snapshot.money.compare_document(context.member, document)
     return render(
         request,
         "member/invoice.html",
-        invoice=_read_details(context, row),
+        invoice=details,
+        plot=chart and draw_document(context.translator, document, ", ".join(chart["legend"])),
+        saving=saving,
+        saving_rows=explain_saving(document, saving) if saving else [],
+        period_saving=snapshot.money.sum_saving(
+            context.member, document.first_day, document.last_day
+        ),
         paid_cents=sum_payments(snapshot, row.document),
         balance=_list_balance(snapshot, row, rows),
         name_balance=name_balance,
@@ -227,7 +240,9 @@ def _read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
     points = tuple(names.get(point, point) for point in document.metering_points)
     profile = snapshot.office.settings.general_profile
     shown = translate_document(document, context.translator.language, profile)
-    texts = page_of(replace(shown, metering_points=points), with_payment=False)
+    # The page states the saving and the readings' witnesses in cards of their own.
+    shown = replace(shown, metering_points=points, elsewhere_cents=None, readings=UNSET)
+    texts = page_of(shown, with_payment=False)
     try:
         comparison = snapshot.verify(row.bill, document)
     except ProofError as error:

@@ -6,10 +6,12 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from gridpact.apps.web.forms import Form
-from gridpact.apps.web.member.agent import change_instructions, format_input, read_agent
+from gridpact.apps.web.member.access import find_person, list_sides
+from gridpact.apps.web.member.agent import Agent, change_instructions, format_input, read_agent
+from gridpact.apps.web.member.prices import Charges, read_charges
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.member_types import Person
 from gridpact.community.views.energy.coverage import forecast_coverage
-from gridpact.community.views.energy.types import Totals
 from gridpact.core.model import FeePayer, Phase, Settlement, Side, SlotState
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
@@ -25,15 +27,25 @@ from gridpact.operations.agents.scarcity import BALANCED, quote_by_scarcity
 FIELDS = ("buy_below", "sell_above")
 QUOTES = ("buy_quote", "sell_quote")
 DIGITS = 2
+STORED_DIGITS = 4
+_SIDES = dict(zip((*FIELDS, *QUOTES), (Side.BID, Side.OFFER) * 2, strict=True))
 
 
 class Limits(NamedTuple):
-    """A member's limits and the range of possible prices, all in micro-currency per kWh."""
+    """A member's limits and the range of prices, in micro-currency per kWh without charges.
+
+    The form shows prices with all charges, in fields such as `full_buy_below`. A request can also
+    name the instruction's own key, such as `buy_below`, with a price without charges.
+    """
 
     prices: dict[str, int | None]
-    """The limits, and in a real order book the quotes, by form field name; None if not set."""
+    """The limits, and in a real order book the quotes, by instruction key; None if not set."""
     lowest: int
     highest: int
+    charges: dict[str, Charges]
+    """Today's charges on the price of each key."""
+    sides: list[Side]
+    """The sides on which the member has a meter."""
     obstacle: Message | None = None
     """The reason why the web app cannot change the limits; None if it can."""
     is_paused: bool = False
@@ -41,36 +53,51 @@ class Limits(NamedTuple):
     shares_rest: bool = True
     """Whether energy that found no trade is still shared among members."""
 
+    def has_field(self, key: str) -> bool:
+        """Return whether the form shows a key. Saving would reset a stored one that it hid."""
+        return key in self.prices and (_SIDES[key] in self.sides or self.prices[key] is not None)
 
-class Gauge(NamedTuple):
-    """A price limit and the mean traded price, as positions in the price range, in percent."""
-
-    limit: float | None
-    price: float | None
-    price_micro_per_kwh: int | None
+    def convert_to_full(self, key: str, price: int) -> Decimal:
+        """Return a price as the form shows it: in cents, with all charges."""
+        return round(Decimal(self.charges[key].add(price)) / MICRO_PER_CENT, DIGITS)
 
 
 def read_limits(context: RequestContext) -> Limits | None:
     """Return the signed-in member's limits; None if the member names no prices."""
-    if (simulation := context.folder.simulation) is not None:
-        market = simulation.market
-        if not market.takes_limits:
-            return None
-        own = market.member(context.member).limits or StandingLimits(None, None)
-        prices = own.buy_below_micro_per_kwh, own.sell_above_micro_per_kwh
-        shares_rest = simulation.scenario.settlement is Settlement.METERED
-        by_field = dict(zip(FIELDS, prices, strict=True))
-        return Limits(by_field, *market.price_range, shares_rest=shares_rest)
-    agent = read_agent(context)
-    if agent is None or not isinstance(given := agent.instructions, PriceLimits):
+    if (simulation := context.folder.simulation) is None:
+        agent = read_agent(context)
+        return build_limits(context, find_person(context), agent) if agent else None
+    market = simulation.market
+    if not market.takes_limits:
         return None
-    cents = {name: getattr(given, name) for name in (*FIELDS, *QUOTES) if hasattr(given, name)}
+    own = market.member(context.member).limits or StandingLimits(None, None)
+    return Limits(
+        {"buy_below": own.buy_below_micro_per_kwh, "sell_above": own.sell_above_micro_per_kwh},
+        *market.price_range,
+        _read_charges(context, context.member),
+        list_sides(None),
+        shares_rest=simulation.scenario.settlement is Settlement.METERED,
+    )
+
+
+def build_limits(context: RequestContext, person: Person | None, agent: Agent) -> Limits | None:
+    """Return the limits of a member's agent in a real market; None if it names no prices."""
+    if not isinstance(given := agent.instructions, PriceLimits):
+        return None
+    cents = {name: getattr(given, name) for name in _SIDES if hasattr(given, name)}
     return Limits(
         {name: None if value is None else convert_cents(value) for name, value in cents.items()},
         *_read_price_range(context),
+        _read_charges(context, person.id if person else context.member),
+        list_sides(person),
         agent.obstacle,
         is_paused=not (given.trade and given.buy and given.sell),
     )
+
+
+def _read_charges(context: RequestContext, member: str) -> dict[str, Charges]:
+    by_side = {side: read_charges(context, context.today, side, member) for side in Side}
+    return {key: by_side[side] for key, side in _SIDES.items()}
 
 
 def _read_price_range(context: RequestContext) -> tuple[int, int]:
@@ -92,7 +119,7 @@ def _read_price_range(context: RequestContext) -> tuple[int, int]:
 
 
 def read_default_quotes(context: RequestContext) -> dict[str, list[int]] | None:
-    """Return the default quotes of the coming slots by form field name, at the standing tariff.
+    """Return the default quotes of the coming slots by instruction key, at the standing tariff.
 
     The result is empty if no sums are public, and None if quotes do not follow scarcity.
     """
@@ -113,11 +140,15 @@ def read_default_quotes(context: RequestContext) -> dict[str, list[int]] | None:
     }
 
 
-def build_form(context: RequestContext, limits: Limits) -> Form:
+def build_limits_form(context: RequestContext, limits: Limits) -> Form:
     """Return the form with the stored limits."""
-    prices = {name: price for name, price in limits.prices.items() if price is not None}
-    cents = {name: Decimal(price) / MICRO_PER_CENT for name, price in prices.items()}
-    return Form({name: format_input(context.translator, value) for name, value in cents.items()})
+    return Form(
+        {
+            f"full_{key}": format_input(context.translator, limits.convert_to_full(key, price))
+            for key, price in limits.prices.items()
+            if price is not None
+        }
+    )
 
 
 def save_limits(request: WebRequest, limits: Limits, form: Form) -> None:
@@ -126,54 +157,56 @@ def save_limits(request: WebRequest, limits: Limits, form: Form) -> None:
     if limits.obstacle is not None:
         form.problems.append(limits.obstacle)
         return
-    shown, prices = build_form(context, limits).values, dict(limits.prices)
-    for name in limits.prices:
-        # A stored limit stays valid even if the tariff has moved away from it.
-        if form.values.get(name, "") != shown.get(name, ""):
-            prices[name] = _read_price(form, name, limits)
-    for quote_name, limit_name, tighter in zip(QUOTES, FIELDS, (min, max), strict=True):
-        quote, limit = prices.get(quote_name), prices[limit_name]
-        if quote is None or limit is None or quote == limits.prices[quote_name]:
-            continue  # A new limit overrules a stored quote.
-        if tighter(quote, limit) != quote:
-            form.reject(quote_name, Message("Your limit excludes this price. Change one of them."))
+    prices = read_prices(form, limits)
     if not form.is_valid:
         return
     if (simulation := context.folder.simulation) is None:
-        cents = {name: price and price / MICRO_PER_CENT for name, price in prices.items()}
-        change_instructions(request, cents, form)
+        change_instructions(request, convert_to_instructions(prices), form)
         return
     own = StandingLimits(prices["sell_above"], prices["buy_below"])
     simulation.market.set_limits(context.member, None if own == StandingLimits(None, None) else own)
 
 
-def _read_price(form: Form, name: str, limits: Limits) -> int | None:
-    if (cents := form.read_decimal(name, DIGITS)) is None:
+def convert_to_instructions(prices: dict[str, int | None]) -> dict[str, float | None]:
+    """Convert prices to cents per kWh, in which standing instructions state them."""
+    return {key: price and price / MICRO_PER_CENT for key, price in prices.items()}
+
+
+def read_prices(form: Form, limits: Limits) -> dict[str, int | None]:
+    """Return the prices of a submitted form without charges, or record its errors."""
+    prices = {key: _read_price(form, key, limits) for key in limits.prices}
+    for quote_key, limit_key, tighter in zip(QUOTES, FIELDS, (min, max), strict=True):
+        quote, limit = prices.get(quote_key), prices[limit_key]
+        if quote is None or limit is None or quote == limits.prices[quote_key]:
+            continue  # A new limit overrules a stored quote.
+        if tighter(quote, limit) != quote:
+            message = Message("Your limit excludes this price. Change one of them.")
+            form.reject(f"full_{quote_key}", message)
+    # The page has no fields for prices without charges.
+    form.problems += [form.errors.pop(key) for key in prices if key in form.errors]
+    return prices
+
+
+def _read_price(form: Form, key: str, limits: Limits) -> int | None:
+    is_net = key in form.values
+    name = key if is_net else f"full_{key}"
+
+    def show(price: int) -> Decimal:
+        return Decimal(price) / MICRO_PER_CENT if is_net else limits.convert_to_full(key, price)
+
+    if (cents := form.read_decimal(name, STORED_DIGITS if is_net else DIGITS)) is None:
         return None
-    price = int(cents * MICRO_PER_CENT)
-    if not limits.lowest <= price <= limits.highest:
+    # A stored limit stays valid even if the tariff has moved away from it.
+    if (stored := limits.prices[key]) is not None and cents == show(stored):
+        return stored
+    if not show(limits.lowest) <= cents <= show(limits.highest):
         message = Message(
             "Enter a price from {lowest} to {highest}. Outside this range, the grid is better for "
             "one of the two sides.",
-            lowest=Decimal(limits.lowest) / MICRO_PER_CENT,
-            highest=Decimal(limits.highest) / MICRO_PER_CENT,
+            lowest=show(limits.lowest),
+            highest=show(limits.highest),
         )
         form.reject(name, message)
-    return price
-
-
-def build_gauges(limits: Limits, totals: Totals) -> dict[str, Gauge]:
-    """Return the buying and the selling gauge, each with the member's limit and mean price."""
-
-    def locate(price: int | None) -> float | None:
-        if price is None:
-            return None
-        share = (price - limits.lowest) / max(1, limits.highest - limits.lowest)
-        return round(100 * min(max(share, 0), 1), 1)
-
-    amounts = (totals.paid_nano, totals.bought_wh), (totals.earned_nano, totals.sold_wh)
-    prices = (nano // energy_wh if energy_wh else None for nano, energy_wh in amounts)
-    return {
-        name: Gauge(locate(limits.prices[name]), locate(price), price)
-        for name, price in zip(FIELDS, prices, strict=True)
-    }
+    price = int(cents * MICRO_PER_CENT)
+    net = price if is_net else limits.charges[key].remove(price)
+    return min(max(net, limits.lowest), limits.highest)  # The shown ends are rounded.

@@ -1,19 +1,15 @@
-"""The member's start page, and the page for price limits."""
+"""The member's start page."""
 
 from __future__ import annotations
 
 from datetime import date
 from typing import Any
 
-from litestar import Response, get, post, route
-from litestar.concurrency import sync_to_thread
-from litestar.exceptions import NotFoundException
+from litestar import Response, get, route
 from litestar.params import FromQuery
 
-from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.member.access import (
     MEMBERS_ONLY,
-    call_market,
     find_last_day,
     find_late_billed_day,
     find_person,
@@ -27,24 +23,14 @@ from gridpact.apps.web.member.devices import check_device
 from gridpact.apps.web.member.energy import EnergyReader
 from gridpact.apps.web.member.grid_limits import summarize_grid_limits
 from gridpact.apps.web.member.invoices import InvoiceRow, list_rows
-from gridpact.apps.web.member.limits import (
-    Limits,
-    build_form,
-    build_gauges,
-    read_default_quotes,
-    read_limits,
-    save_limits,
-)
 from gridpact.apps.web.member.payment_state import sum_open_amounts
 from gridpact.apps.web.member.periods import Length
 from gridpact.apps.web.member.schedule import offers_schedule
 from gridpact.apps.web.member.supply.signing import open_reader
-from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.supplier_form import handle_supplier_form
-from gridpact.community.views.energy.types import Totals
 from gridpact.community.views.meters import list_meters
-from gridpact.core.text.translation import Message
 
 
 @get("/me", guards=MEMBERS_ONLY, sync_to_thread=True)
@@ -77,7 +63,6 @@ def show_overview(
         split=reader.read_split(),
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,
-        limits=read_limits(context),
         has_schedule=offers_schedule(context),
         has_certificates=offers_certificates(context),
         has_allowances=offers_allowances(context),
@@ -91,45 +76,10 @@ def show_overview(
     )
 
 
-@get("/me/limits", guards=MEMBERS_ONLY, sync_to_thread=True)
-def show_limits(request: WebRequest) -> Response[Any]:
-    """Show the form for price limits; a member who names no prices gets the start page."""
-    limits = read_limits(get_context(request))
-    return _render_limits(request, limits, None) if limits else redirect(request, "/me")
-
-
-@post("/me/limits", guards=MEMBERS_ONLY)
-async def set_limits(request: WebRequest) -> Response[Any]:
-    """Set the member's price limits; an empty field removes its limit."""
-    context, form = get_context(request), get_form(request)
-    if (limits := await sync_to_thread(read_limits, context)) is None:
-        raise NotFoundException
-    await call_market(context.folder, save_limits, request, limits, form)
-    if not form.is_valid:
-        return await sync_to_thread(_render_limits, request, limits, form)
-    return redirect(request, "/me/limits", Message("Your price limits are saved."))
-
-
 @route("/me/supplier", http_method=["GET", "POST"], guards=MEMBERS_ONLY, sync_to_thread=True)
 def edit_supplier_prices(request: WebRequest) -> Response[Any]:
     """Show or save the prices with which the member's savings are compared."""
     return handle_supplier_form(request, require_person(get_context(request)), "/me")
-
-
-def _render_limits(request: WebRequest, limits: Limits, rejected: Form | None) -> Response[str]:
-    context = get_context(request)
-    find_person(context)
-    view = EnergyReader(context).read_period("day", None)
-    return render(
-        request,
-        "member/limits.html",
-        status=422 if rejected else 200,
-        limits=limits,
-        form=rejected or build_form(context, limits),
-        day=view and view.period.day,
-        default_quotes=read_default_quotes(context),
-        gauges=build_gauges(limits, view.totals if view else Totals()),
-    )
 
 
 def _select_latest(rows: list[InvoiceRow]) -> list[InvoiceRow]:

@@ -13,7 +13,6 @@ from gridpact.apps.web.member import (
     account,
     allowances,
     certificates,
-    contracts,
     daily_bills,
     devices,
     grid_limits,
@@ -24,21 +23,21 @@ from gridpact.apps.web.member import (
     sales,
     schedule,
     statements,
-    vote,
 )
 from gridpact.apps.web.member.access import NoMemberError, explain_missing_member
 from gridpact.apps.web.member.energy_table import send_energy
 from gridpact.apps.web.member.supply import details, listing, offers
+from gridpact.apps.web.member.trading import page as trading
 from gridpact.apps.web.site import Part
-from gridpact.apps.web.standing import show_own_standing
 
 
 def build_member_parts(folder: MarketFolder) -> list[Part]:
     """Return the routes of the members' pages, and of every user's account."""
     handlers = [
         overview.show_overview,
-        overview.show_limits,
-        overview.set_limits,
+        trading.show_trading,
+        trading.open_section,
+        trading.set_limits,
         grid_limits.show_grid_limits,
         schedule.show_schedule,
         send_energy,
@@ -72,7 +71,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
             sales.unmark_invoice,
         ]
     else:
-        handlers += [contracts.show_contracts, contracts.save_instructions]
+        handlers += [trading.open_orders, trading.save_instructions]
     if folder.node is not None and folder.has_market:
         handlers += [certificates.show_certificates, certificates.save_certificate_instructions]
         handlers += [certificates.download_certificate_statement]
@@ -82,9 +81,8 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [statements.show_statements, statements.download_own_statement]
         handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
         if folder.has_market:
-            handlers += [vote.show_vote, vote.save_vote]
+            handlers.append(trading.cast_vote)
         handlers.append(schedule.choose_automation)
-        handlers.append(show_own_standing)
         handlers.append(investment.show_investment)
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]

@@ -14,8 +14,11 @@ from gridpact.core.model import BillLine
 from gridpact.core.units import SECONDS_PER_HOUR, split_by_largest_remainder
 
 Rows = NDArray[np.int64]
-"""An array with a row for each quantity (`IMPORT` to `QUALITY`) and a column for each slot."""
-IMPORT, EXPORT, BOUGHT, SOLD, OWN_SOLAR, PAID, EARNED, QUALITY = range(ROWS := 8)
+"""An array with a row for each quantity (`IMPORT` to `TRADED`) and a column for each slot."""
+IMPORT, EXPORT, BOUGHT, SOLD, OWN_SOLAR, PAID, EARNED, QUALITY = range(8)
+ROWS = 12
+TRADED = slice(QUALITY + 1, ROWS)
+"""The parts of BOUGHT, SOLD, PAID and EARNED that stem from trades, and were not shared."""
 _QUALITIES = tuple(SlotQuality)
 
 
@@ -56,7 +59,7 @@ def create_rows(slots: int) -> Rows:
 def list_slots(times: Sequence[Sequence[int]], rows: Rows) -> list[Slot]:
     """Convert an array of quantities by slot into one `Slot` for each column."""
     return [
-        Slot._make((*span, *values[:QUALITY], _QUALITIES[values[QUALITY]]))
+        Slot._make((*span, *values[:QUALITY], _QUALITIES[values[QUALITY]], *values[TRADED]))
         for span, values in zip(times, rows.T.tolist(), strict=True)
     ]
 
@@ -103,4 +106,7 @@ def fit_to_bill(rows: Rows, billed: Sequence[int], expected: Rows) -> bool:
             rows[metered] = np.maximum(rows[metered], rows[shared])
         if rows[amount].sum() != amount_nano:
             rows[amount] = spread(amount_nano, rows[shared])
-    return not np.array_equal(before, rows)
+    if np.array_equal(before, rows):
+        return False
+    rows[TRADED] = np.minimum(rows[TRADED], rows[[BOUGHT, SOLD, PAID, EARNED]])
+    return True

@@ -18,6 +18,7 @@ from gridpact.community.views.energy.day_table import (
     QUALITY,
     ROWS,
     SOLD,
+    TRADED,
     DayTable,
     MemberResult,
     Rows,
@@ -151,6 +152,7 @@ def _to_column(share: SlotShare) -> tuple[int, ...]:
         -bought.traded_nano - bought.shared_nano,
         sold.traded_nano + sold.shared_nano,
         SlotQuality.ESTIMATED if energy.estimated else SlotQuality.MEASURED,
+        *(bought.traded_wh, sold.traded_wh, -bought.traded_nano, sold.traded_nano),
     )
 
 
@@ -187,9 +189,13 @@ def _sum_lines(lines: Iterable[BillLine], index_of: Mapping[int, int]) -> Rows:
             continue
         for row in _ENERGY_ROWS.get(line.kind, ()):
             values[row][index] += get_energy_wh(line)
-        _, _, paid_nano, earned_nano = sum_exchanges([line])
+        exchanges = sum_exchanges([line])
+        _, _, paid_nano, earned_nano = exchanges
         values[PAID][index] += paid_nano
         values[EARNED][index] += earned_nano
+        if not line.reference.endswith(".shared"):
+            for traded, amount in zip(values[TRADED], exchanges, strict=True):
+                traded[index] += amount
     return np.array(values, dtype=np.int64)
 
 

@@ -104,6 +104,11 @@ class Slot(NamedTuple):
     paid_nano: int
     earned_nano: int
     quality: SlotQuality
+    traded_bought_wh: int = 0
+    """The part of `bought_wh` from a member's own trades. Sums of members lack these four parts."""
+    traded_sold_wh: int = 0
+    traded_paid_nano: int = 0
+    traded_earned_nano: int = 0
 
     @property
     def price_micro_per_kwh(self) -> int | None:

@@ -42,7 +42,7 @@ def test_a_slot_hides_each_sum_over_few_members(consumers, producers, expected_w
     table = DayTable([(0, 1), (1, 2)], members, revised={1})
     first, revised = list_slots(table.times, sum_public_rows(table))
     import_wh, export_wh, wh = expected_wh
-    assert first[2:] == (import_wh, export_wh, wh, wh, 0, 3 * wh, 2 * wh, 0)
+    assert first[2:] == (import_wh, export_wh, wh, wh, 0, 3 * wh, 2 * wh, *[0] * 5)
     assert not any(revised[2:])
 
 

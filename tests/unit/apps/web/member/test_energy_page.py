@@ -39,7 +39,7 @@ def test_the_last_day_has_its_split_savings_and_carbon(client):
     assert "You saved €1.20 before fees From neighbours 33% CO₂ if from grid 1.6 kg" in text
     assert "Neighbours 8.0 kWh Grid 16.0 kWh" in text
     assert "a comparison, not a saving" in text
-    assert "Your price limits" not in text
+    assert "Your trading" not in text
 
 
 def test_the_best_time_is_when_neighbours_have_power(client):
@@ -135,7 +135,7 @@ def test_a_new_member_sees_empty_cards_and_later_marked_estimates(tmp_path):
     with browse(office.folder) as client:
         assert "No readings yet" in client.get("/me").text
         assert "No invoices yet" in client.get("/me/invoices").text
-        assert "without a market" in client.get("/me/contracts").text
+        assert client.get("/me/contracts").url.path == "/me"
         assert client.post("/me/limits", data={"sell_above": "12"}).status_code == 404
         files = [day_file(tmp_path, date(2026, 10, 27)), path]
         office.write(

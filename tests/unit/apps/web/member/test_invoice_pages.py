@@ -71,6 +71,15 @@ def reissue(office: Office, number: str, price: str) -> None:
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
 
 
+def test_a_rehearsal_asks_for_no_transfer(office):
+    with browse(office.folder) as client:
+        for is_rehearsal in (False, True):
+            client.app.state.site = replace(client.app.state.site, is_rehearsal=is_rehearsal)
+            page = lxml.html.fromstring(client.get("/me").text)
+            notices = " ".join(notice.text_content() for notice in page.find_class("notice"))
+            assert ("€28.80" in notices) != is_rehearsal
+
+
 def test_an_invoice_asks_for_the_open_amount_until_it_is_paid(office):
     assert describe(office, 1) == "Open: €28.80 due on 17 December 2026"
     pay(office, "2026-0001", "20,00")
@@ -79,13 +88,14 @@ def test_an_invoice_asks_for_the_open_amount_until_it_is_paid(office):
         assert "You owe €8.80 You get €0.00" in text
         assert "Payments are booked up to 10 December 2026." in text
         page = client.get("/me/invoices/2026-0001")
-        assert "How to pay Open €8.80 €8.80 due on 17 December 2026" in words_of(page)
-        assert "You have already paid €20.00. Payee Sonnfeld IBAN AT61 1904" in words_of(page)
+        assert "You pay Open €8.80 €8.80 due on 17 December 2026" in words_of(page)
+        assert "You have already paid €20.00." in words_of(page)
+        assert "How to pay Payee Sonnfeld IBAN AT61 1904" in words_of(page)
         assert list_copied(page) == ["AT611904300234573201", reference_of(office)]
         assert "data:image/svg+xml" in page.text
         pay(office, "2026-0001", "8,80")
         text = words_of(client.get("/me/invoices/2026-0001"))
-    assert "Payment Paid Paid on 10 December 2026: €28.80" in text
+    assert "Total Paid €28.80 Paid on 10 December 2026: €28.80" in text
     assert "How to pay" not in text
 
 
@@ -111,7 +121,7 @@ def test_a_cancelled_invoice_asks_for_nothing(office):
     with browse(office.folder) as client:
         assert "November 2026 Cancellation" in words_of(client.get("/me"))
         page = client.get("/me/invoices/2026-0001")
-    assert "Payment Cancelled" in words_of(page)
+    assert "Total Cancelled" in words_of(page)
     assert list_copied(page) == []
     assert 'href="/me/invoices/2026-0003"' in page.text
 
@@ -176,13 +186,13 @@ def test_a_debit_needs_no_transfer_until_the_mandate_ends(tmp_path):
         assert "Direct debit of €0.96 on 17 July 2026" in words_of(client.get(path))
         sepa_office.book_entries(office, "2026-07-17", debit)
         sepa_office.book_entries(office, "2026-07-20", debit, "AM04")
-        assert "Returned The direct debit was returned on 20 July 2026" in words_of(
+        assert "Returned €0.96 The direct debit was returned on 20 July 2026" in words_of(
             client.get(path)
         )
         assert "do not transfer €0.96" in words_of(client.get("/me"))
         sepa_office.edit_members(office, ("M-1;10.01.2026", ";"))
         page = client.get(path)
-        assert "How to pay Returned €0.96" in words_of(page)
+        assert "You pay Returned €0.96" in words_of(page)
         assert len(list_copied(page)) == 2
         assert "transfer €0.96 in total. A payment is overdue" in words_of(client.get("/me"))
 

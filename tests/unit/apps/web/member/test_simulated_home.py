@@ -47,9 +47,9 @@ def guest(tmp_path_factory, clocks):
 )
 def test_an_impossible_limit_is_rejected(guest, price, message):
     before = read_form(guest.get("/me/limits"), "limits")
-    page = guest.post("/me/limits", data={"sell_above": price})
+    page = guest.post("/me/limits", data={"full_sell_above": price})
     assert (page.status_code, message in page.text) == (422, True)
-    assert read_form(page, "limits")["sell_above"] == [price]
+    assert read_form(page, "limits")["full_sell_above"] == [price]
     # The page refreshes itself from the form's address.
     after = read_form(guest.get(page.url), "limits")
     assert after == before | {"request_id": after["request_id"]}
@@ -57,13 +57,13 @@ def test_an_impossible_limit_is_rejected(guest, price, message):
 
 def test_a_limit_trades(guest, clocks):
     page = guest.post("/me/limits", data={"sell_above": "12,5", "buy_below": ""})
-    assert read_form(page, "limits")["sell_above"] == ["12.5"]
+    assert read_form(page, "limits")["full_sell_above"] == ["12.5"]
     assert "shared with neighbours at the average price" in page.text
     guest.blocking_portal.call(clocks[0].go_to, clocks[0].now_s + 5 * 3600)
     assert re.search(r"Sold .* from 12.5 ct/kWh", words_of(guest.get("/me/contracts")))
     assert "Live · 13:00" in words_of(guest.get("/me"))
     text = words_of(guest.get("/me/limits"))
-    assert re.search(r"You got [\d.]+ ct/kWh on average", text)
+    assert re.search(r"Neighbours paid you today [\d.]+ ct/kWh .* Sold by your agent", text)
 
 
 def test_the_daily_bill_has_a_proof_and_the_data_export_works(guest):
@@ -76,5 +76,5 @@ def test_the_daily_bill_has_a_proof_and_the_data_export_works(guest):
 
 def test_a_market_without_limits_has_no_form_for_them(guest, monkeypatch):
     monkeypatch.setattr(LiveMarket, "takes_limits", False)
-    assert "Your price limits" not in guest.get("/me").text
+    assert 'id="limits"' not in guest.get("/me/trading").text
     assert guest.post("/me/limits", data={"sell_above": "12"}).status_code == 404

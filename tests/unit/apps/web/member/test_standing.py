@@ -155,8 +155,7 @@ def test_a_market_without_scores_has_no_standing(tmp_path):
     folder = found(tmp_path).folder
     assert "--market bilateral" in call("community", "standing", folder).err
     with browse(folder) as client:
-        assert client.get("/me/standing").status_code == 404
-        assert "/me/standing" not in client.get("/me").text
+        assert 'id="standing"' not in client.get("/me/standing").text
 
 
 def test_an_office_cannot_invoice_huge_damages_without_a_second_validator(tmp_path):

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 import shutil
+from datetime import date
 
+import lxml.html
 import msgspec
 import pytest
-from tests.support.trading_invoices import report, sign_contract, start, trade
+from tests.support.trading_invoices import catch_up, report, sign_contract, start, trade
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.office_client import words_of
 
@@ -41,28 +43,53 @@ def read_stored(folder, index):
     return read_instructions(Office.open(folder), read_people(folder)[index])
 
 
+def read_sources(page):
+    """Return the kWh and the price in each row below the chart."""
+    rows = lxml.html.fromstring(page.text).xpath("//tr[@data-source]")
+    return {row.get("data-source"): (float(row[1].text), float(row[2].text)) for row in rows}
+
+
+def test_a_limit_is_entered_with_all_charges_and_stored_without_them(own):
+    with browse(own) as client:
+        fields = read_form(client.post("/me/limits", data={"buy_below": "20"}), "limits")
+        assert fields["full_buy_below"] == ["30"]  # a network fee of 5 cents, and 20 % VAT
+        assert "full_sell_above" not in fields
+        page = client.post("/me/limits", data={"full_buy_below": "20,5"})
+        assert read_form(page, "limits")["full_buy_below"] == ["20.5"]
+        client.post("/me/limits", data=read_form(page, "limits"))
+    assert read_stored(own, 0) == {"buy_below": 12.0833}
+
+
+def test_old_addresses_and_days_without_data_lead_to_the_page(own):
+    days = (f"trading?day={day}&side=sell" for day in (date.min, date.max))
+    with browse(own) as client:
+        for name in ("limits", "contracts", "standing?period=2026-11", "vote", *days):
+            page = client.get(f"/me/{name}")
+            assert (page.status_code, page.url.path) == (200, "/me/trading")
+
+
 def test_a_limit_replaces_the_open_orders_and_trades(own):
     before = read_stored(own, 1)
     with browse(own, "m2") as client:
-        fields = {"sell_above": "14,25", "sell_quote": "14,25", "buy_below": ""}
+        fields = {"sell_above": "14,25", "sell_quote": "15", "buy_below": ""}
         assert client.post("/me/limits", data=fields | {"sell_quote": "14"}).status_code == 422
         assert read_stored(own, 1) == before
         page = client.post("/me/limits", data=fields)
         assert 'id="quotes-withheld"' in page.text
         assert "Your price limits are saved." in page.text
-        assert read_form(page, "limits")["sell_above"] == ["14.25"]
-    assert read_stored(own, 1) == {**before, "sell_above": 14.25, "sell_quote": 14.25}
+        assert read_form(page, "limits")["full_sell_above"] == ["14.25"]
+    assert read_stored(own, 1) == {**before, "sell_above": 14.25, "sell_quote": 15}
     trade(own, 29, 12)
     with browse(own, "m2") as client:
         text = words_of(client.get("/me/contracts"))
-        assert re.search(r"Open orders Sell [\d.]+ kWh Today, \S+ from 14.25 ct", text)
+        assert re.search(r"Open orders Sell [\d.]+ kWh Today, \S+ asking 15.0 from 14.25 ct", text)
         assert re.search(r"Sold [\d.]+ kWh Today, \S+ [\d.]+ ct/kWh from 14.25 ct", text)
     trade(own, 30)
     report(own, 29)
     trade(own, 31)
     with browse(own, "m2") as client:
-        text = words_of(client.get("/me/limits"))
-        assert re.search(r"You got [\d.]+ ct/kWh on average", text)
+        text = words_of(client.get("/me/trading?day=2026-11-29"))
+        assert re.search(r"Neighbours paid you on 29 November [\d.]+ ct/kWh", text)
         client.post("/me/limits", data={"sell_above": ""})
         switch_member(client, "m1")
         rows = client.get("/me/energy/2026-11.csv").text.splitlines()
@@ -72,10 +99,10 @@ def test_a_limit_replaces_the_open_orders_and_trades(own):
 
 def test_invalid_input_is_kept_and_changes_nothing(own):
     with browse(own) as client:
-        for price, message in (("0.12", "Enter a price from 8 to"), ("1e3", "Enter a number")):
-            page = client.post("/me/limits", data={"buy_below": price, "sell_above": "12"})
+        for price, message in (("0.12", "Enter a price from "), ("1e3", "Enter a number")):
+            page = client.post("/me/limits", data={"full_buy_below": price, "sell_above": "12"})
             assert (page.status_code, message in page.text) == (422, True)
-            assert read_form(page, "limits")["buy_below"] == [price]
+            assert read_form(page, "limits")["full_buy_below"] == [price]
         fields = read_form(client.get("/me/contracts"), "instructions")
         page = client.post("/me/contracts", data=fields | {"annual_kwh": "3.500"})
         assert (page.status_code, 'value="3.500"' in page.text) == (422, True)
@@ -138,7 +165,22 @@ def test_every_market_shows_its_trades_and_takes_its_own_form(tmp_path, market):
         before = read_stored(folder, 1)
         assert client.post("/me/contracts", data=read_form(page, "instructions")).status_code == 200
         assert read_stored(folder, 1) == before
-        assert ("Your price limits" in client.get("/me").text) == (market != "microgrid")
+        assert ('id="limits"' in page.text) == (market != "microgrid")
+        assert "agreed" in read_sources(page) or market == "microgrid"
+    trade(folder, 31)
+    report(folder, 30)
+    catch_up(folder, 32, 1)
+    with browse(folder) as client:
+        page = client.get("/me/trading?day=2026-11-30")
+        day = date(2026, 11, 30)
+        totals = client.app.state.site.folder.history.sum_member("m1", day, day)
+    sources = read_sources(page)
+    assert sources.pop("grid")[0] == pytest.approx(totals.grid_import_wh / 1000, abs=0.01)
+    bought_kwh = sum(kwh for kwh, _ in sources.values())
+    assert bought_kwh == pytest.approx(totals.bought_wh / 1000, abs=0.011)
+    (headline,) = lxml.html.fromstring(page.text).xpath("//*[@id='day']//*[@class='value']")
+    mean = sum(kwh * price for kwh, price in sources.values()) / bought_kwh
+    assert mean == pytest.approx(float(headline.text), abs=0.15)
 
 
 def submit(market, stored, values, selections=None):

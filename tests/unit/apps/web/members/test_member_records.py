@@ -166,9 +166,9 @@ def test_limits_and_keys_of_a_trading_member(tmp_path):
     folder = trading_community.found(tmp_path, "bilateral").folder
     with clicking(folder) as client:
         page = client.get("/office/members/m2/limits")
-        rejected = submit(client, page, "Save instructions", {"sell_above": "900"})
-        assert list_invalid_fields(rejected) == ["sell_above"]
-        changes = {"sell_above": "12,5", "more": "contract_percent = 20"}
+        rejected = submit(client, page, "Save instructions", {"full_sell_above": "900"})
+        assert list_invalid_fields(rejected) == ["full_sell_above"]
+        changes = {"full_sell_above": "12,5", "contract_percent": "20"}
         assert "12.5 ct/kWh" in words_of(submit(client, page, "Save instructions", changes))
         submit(client, client.get("/office/members/m2/limits"), "Save instructions")
         assert (
@@ -177,6 +177,10 @@ def test_limits_and_keys_of_a_trading_member(tmp_path):
         )
         given = read_instructions(Office.open(folder), read_people(folder)[1])
         assert given == {"sell_above": 12.5, "contract_percent": 20, "plant_kw": 5, "annual_kwh": 0}
+        released = {"trade": "on", "buy": "on", "retire_certificates": "on", "buy_below": "20.125"}
+        client.post("/office/members/m2/limits", data=released | {"more": "contract_percent = 30"})
+        given = read_instructions(Office.open(folder), read_people(folder)[1])
+        assert given == {"sell": False, "buy_below": 20.125, "contract_percent": 30}
 
         page = client.get("/office/members/m1/keys")
         assert 'device = "m1-meter1"' in submit(client, page, "Issue a new key").text

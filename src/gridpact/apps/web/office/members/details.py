@@ -13,7 +13,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.office.members.access import can_mail
-from gridpact.apps.web.office.members.instructions import fill_instructions, has_agents
+from gridpact.apps.web.office.members.instructions import has_agents, summarize_limits
 from gridpact.apps.web.office.members.labels import describe_value
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.rows import read_standings
@@ -95,7 +95,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         accounts=[account for account in accounts.list_all() if account.member == member_id],
         activated=accounts.list_activated(),
         can_mail=can_mail(context, member.party),
-        limits=describe(fill_instructions(office, person).values) if has_agents(office) else None,
+        limits=describe(summarize_limits(context, office, person)) if has_agents(office) else None,
     )
 
 

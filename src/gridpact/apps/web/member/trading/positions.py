@@ -35,6 +35,8 @@ class Position:
     limit_micro_per_kwh: int | None = None
     counterparty: str = ""
     is_block: bool = False
+    quote_micro_per_kwh: int | None = None
+    """The price that an order names first, if that is not its limit."""
 
     @property
     def is_sale(self) -> bool:
@@ -51,6 +53,8 @@ class Positions(NamedTuple):
     """Results of cleared slots, the latest first."""
     contracts: list[Position]
     """Bilateral contracts and accepted block orders, the latest first."""
+    slot_trades: list[Position]
+    """The trades of each single slot, and its contracts until it is cleared; none is merged."""
 
 
 def read_positions(view: LedgerView, member: str) -> Positions:
@@ -68,7 +72,14 @@ def read_positions(view: LedgerView, member: str) -> Positions:
             key = order.start_s, order.side
             trade = trades.get(key, replace(order, energy_wh=0))
             trades[key] = replace(trade, limit_micro_per_kwh=order.limit_micro_per_kwh)
-    return Positions(_merge(open_orders), _merge(trades.values())[::-1], _merge(contracts)[::-1])
+    slot_trades = [trade for trade in trades.values() if trade.energy_wh]
+    cleared = {(trade.start_s, trade.side) for trade in slot_trades}
+    slot_trades += (
+        deal for deal in contracts if not deal.is_block and (deal.start_s, deal.side) not in cleared
+    )
+    return Positions(
+        _merge(open_orders), _merge(trades.values())[::-1], _merge(contracts)[::-1], slot_trades
+    )
 
 
 def _merge(positions: Iterable[Position]) -> list[Position]:
@@ -110,7 +121,10 @@ class _Reader:
         for start_s, stored in self._scan("orders", SlotOrders).items():
             for order in stored.orders:
                 limit = order.limit_micro_per_kwh
-                yield start_s, self._build(start_s, order.side, order.energy_wh, limit)
+                position = self._build(start_s, order.side, order.energy_wh, limit)
+                if order.price_micro_per_kwh != limit:
+                    position = replace(position, quote_micro_per_kwh=order.price_micro_per_kwh)
+                yield start_s, position
         for side, namespace in KEY_PREFIXES.items():
             for start_s, asked in self._scan(namespace, SlotRequest).items():
                 yield (

@@ -1,17 +1,15 @@
-"""The page on which a member backs a validator and casts its ballot."""
+"""The form with which a member backs a validator and casts its ballot."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 
 from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.member.access import MEMBERS_ONLY, find_last_day, require_person
-from gridpact.apps.web.network.validators import label_validator
-from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.data.validators import label_validator
+from gridpact.apps.web.forms import Form
+from gridpact.apps.web.member.access import find_last_day, require_person
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.elections import CastVote, find_obstacle
 from gridpact.community.membership.keys import holds_own_key
@@ -21,20 +19,12 @@ from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 from gridpact.node.client.outages import NodeDownError
 
-PATH = "/me/vote"
 _log = get_logger(__name__)
 
 
-@get(PATH, guards=MEMBERS_ONLY, sync_to_thread=True)
-def show_vote(request: WebRequest) -> Response[str]:
-    """Show the member's choices and the latest election."""
-    return _render_page(request, None)
-
-
-@post(PATH, guards=MEMBERS_ONLY, sync_to_thread=True)
-def save_vote(request: WebRequest) -> Response[Any]:
-    """Sign the member's choices with the key that the office holds for it."""
-    context, form = get_context(request), get_form(request)
+def save_vote(request: WebRequest, form: Form) -> Message | None:
+    """Sign the member's choices and return the confirmation, or record the form's errors."""
+    context = get_context(request)
     election, _ = _read_election(context)
     backed = ballot = None
     if election.has_backing:
@@ -47,15 +37,14 @@ def save_vote(request: WebRequest) -> Response[Any]:
         form.problems.append(obstacle)
     if form.is_valid:
         try:
-            outcome = perform(request, CastVote(context.member, backed, ballot))
-            return redirect(request, PATH, outcome.summary)
+            return perform(request, CastVote(context.member, backed, ballot)).summary
         except NodeDownError as error:
             form.add_problems(error)
         except GridpactError as error:
             # The reason can name the server's files, so only the log gets it.
             _log.error("cannot store a member's vote", member=context.member, reason=str(error))
             form.problems.append(Message("The market did not accept the change. Try again later."))
-    return _render_page(request, form)
+    return None
 
 
 def _read_election(context: RequestContext) -> tuple[ElectionReport, Vote]:
@@ -81,16 +70,15 @@ def _find_obstacle(context: RequestContext) -> Message | None:
     return None
 
 
-def _render_page(request: WebRequest, rejected: Form | None) -> Response[str]:
-    context = get_context(request)
+def describe_vote(context: RequestContext) -> dict[str, Any]:
+    """Return the template's values for the member's choices and the latest election."""
     election, vote = _read_election(context)
-    return render(
-        request,
-        "member/vote.html",
-        status=422 if rejected else 200,
-        election=election,
-        label_validator=label_validator,
-        shows_figures=not election.has_small_group,
-        obstacle=_find_obstacle(context),
-        form=rejected or Form({"backed": vote.backed}, selections={"ballot": vote.ballot}),
-    )
+    names = dict.fromkeys(filter(None, [vote.backed, *vote.ballot]))
+    return {
+        "election": election,
+        "label_validator": label_validator,
+        "shows_figures": not election.has_small_group,
+        "vote_obstacle": _find_obstacle(context),
+        "voted_for": [label_validator(name) for name in names],
+        "vote_form": Form({"backed": vote.backed}, selections={"ballot": vote.ballot}),
+    }

@@ -1,0 +1,1 @@
+"""The page of a member's trading: its results, orders, instructions, standing and vote."""
