@@ -11,7 +11,9 @@ from random import Random
 import pytest
 from msgspec import UNSET
 from pypdf import PdfReader
+from tests.support import seller_invoices
 from tests.support.community_folder import ADA, SUN, day_file, new_office, take
+from tests.support.contract_market import new_market, sign_contract
 from tests.support.sepa_office import configure
 from tests.support.tariff_settings import close_period
 from tests.support.trading_community import day, found, run
@@ -119,6 +121,18 @@ def test_january_shows_the_saving_of_last_year(tmp_path):
             assert words_of(client.get(f"/me?day={when}")).count("19.4 ct/kWh") == 2
     with clicking(office.folder, today=invoice.issued) as client:
         assert f"2025 {saving}" in words_of(client.get("/office/members/m1"))
+
+
+def test_the_price_by_contract_has_the_vat_of_each_seller(tmp_path):
+    office = new_market(tmp_path, seller_invoices.TABLE)
+    sign_contract(office, "Ben", 25, 10, seller="Sol", **seller_invoices.LAST_DAYS)
+    sign_contract(office, "Ben", 25, 9, **seller_invoices.LAST_DAYS)
+    seller_invoices.import_all(office)
+    price = f"{(10 * WITH_VAT + 9) / 2 + NETWORK_FEE_CENTS:.1f} ct/kWh"
+    with browse(office.folder, "m3") as client:
+        assert words_of(client.get(MONTH)).count(price) == 2
+        close_period(office, seller_invoices.PERIOD)
+        assert words_of(client.get(MONTH)).count(price) == 2
 
 
 def test_removing_the_charges_restores_any_net_price():
