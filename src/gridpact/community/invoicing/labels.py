@@ -249,7 +249,7 @@ def _state_figures(document: Document, translator: Translator) -> Iterator[Messa
     energy_wh, cost_nano = document.sum_purchases(fee)
     if document.kind == "invoice" and energy_wh > 0:
         yield Message(
-            "Neighbours' energy cost {price} {unit} with any network fee and VAT.",
+            "Neighbours' energy averaged {price} {unit} with any network fee and VAT.",
             price=translator.format_fraction(cost_nano // energy_wh, MICRO_PER_CENT, 1),
             unit=get_price_unit(document.currency),
         )
