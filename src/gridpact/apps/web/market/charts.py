@@ -160,10 +160,11 @@ def plot_details(day: MarketDay, details: Details, translator: Translator) -> di
         text = translator.gettext("Traded power over the day, by stage of the auction.")
         stages = [(row.slot, row[1:]) for row in details.stages]
         plots["stages"] = _plot_bars(day, text, stages, ("community", "out", "grid"), translator)
-    if details.moved:
-        text = translator.gettext("Charging and discharging of the batteries over the day.")
-        moved = [(row.slot, (row.charged_wh, -row.discharged_wh)) for row in details.moved]
-        plots["moved"] = _plot_bars(day, text, moved, ("solar", "community"), translator)
+    batteries = translator.gettext("Charging and discharging of the batteries over the day.")
+    cars = translator.gettext("The cars' charging over the day, compared with their usual times.")
+    for name, rows, text in (("moved", details.moved, batteries), ("cars", details.cars, cars)):
+        if moved := [(row.slot, (row.raised_wh, -row.lowered_wh)) for row in rows]:
+            plots[name] = _plot_bars(day, text, moved, ("solar", "community"), translator)
     if details.requests:
         text = translator.gettext("Requested, offered and traded power over the day.")
         lines = (

@@ -10,10 +10,10 @@ from typing import TypeVar, cast
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.market.auction import Auction
 from gridpact.apps.web.market.bargain import Bargain, read_bargain
-from gridpact.apps.web.market.batteries import MovedLoad, read_moved_load
 from gridpact.apps.web.market.day import Exchange, MarketDay
 from gridpact.apps.web.market.defaults import Defaults, read_defaults
 from gridpact.apps.web.market.grid import Home
+from gridpact.apps.web.market.moved_load import MovedLoad, read_moved_cars, read_moved_load
 from gridpact.apps.web.market.privacy import has_anonymous_rest
 from gridpact.apps.web.market.street_carbon import StreetCarbon, sum_street_carbon
 from gridpact.apps.web.market.volumes import Requests, Stages, list_requests, list_stages
@@ -31,6 +31,7 @@ class Details:
     stages: Sequence[Stages] = ()
     requests: Sequence[Requests] = ()
     moved: Sequence[MovedLoad] = ()
+    cars: Sequence[MovedLoad] = ()
     defaults: Defaults | None = None
     election: ElectionReport | None = None
     costs: Bargain | None = None
@@ -82,6 +83,8 @@ class DetailsReader:
         if not unfinished:  # A scenario has neither daily records, addresses nor battery reports.
             return details
         details.moved = self._read_moved_load(day, names, now_s - market.slot_length_s)
+        if self._folder.is_demo:
+            details.cars = read_moved_cars(self._folder.path, day.contracted)
         final = unfinished[0] - timedelta(days=1)
         if market.mechanism == "bilateral":
             details.defaults = self._recall(
@@ -116,7 +119,7 @@ class DetailsReader:
                     self._folder.path, view, names, slots, is_complete=day.is_complete
                 )
             self._moved_until_s = slots[-1].end_s
-        return [row for row in self._moved if row.charged_wh or row.discharged_wh]
+        return [row for row in self._moved if row.raised_wh or row.lowered_wh]
 
     def _read_defaults(self, day: date, names: Mapping[str, str]) -> Defaults | None:
         with self._folder.read_ledger() as view:

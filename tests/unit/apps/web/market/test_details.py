@@ -12,7 +12,7 @@ from tests.support.community_folder import ADA
 from tests.support.site_client import connect
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.market import batteries
+from gridpact.apps.web.market import moved_load
 from gridpact.apps.web.market.auction import Auction
 from gridpact.apps.web.market.bargain import has_public_costs
 from gridpact.apps.web.market.day import Exchange, MarketDay
@@ -21,6 +21,7 @@ from gridpact.apps.web.market.reader import MarketReader
 from gridpact.apps.web.market.street_carbon import sum_street_carbon
 from gridpact.apps.web.market.volumes import list_requests, list_stages
 from gridpact.core.model import CarbonRules, CarbonStatement, Side
+from gridpact.lab.demo_village.device_log import DeviceSlot, store_device_slots
 from gridpact.ledger.settlement.carbon import NO_CARBON
 from gridpact.operations.agents.battery import BatteryReport, BatterySize
 from gridpact.operations.view import read_ledger
@@ -155,6 +156,14 @@ def test_costs_are_public_if_five_sites_make_their_difference(sites, trading):
     assert has_public_costs(proof) is (trading == 5)
 
 
+def test_cars_move_the_difference_from_their_usual_charging(tmp_path):
+    slots = [Exchange(start_s, start_s + 900, 0, None) for start_s in (0, 900, 1800)]
+    store_device_slots(
+        tmp_path, [DeviceSlot(1, 0, 0, 700, 200, 0), DeviceSlot(1, 900, 0, 0, 400, 0)]
+    )
+    assert moved_load.read_moved_cars(tmp_path, slots) == [(slots[0], 500, 0), (slots[1], 0, 400)]
+
+
 def test_moved_load_needs_five_batteries_and_a_slot_is_never_summed_twice(tmp_path, monkeypatch):
     battery = BatterySize(capacity_kwh=10, power_kw=5, efficiency_percent=100)
     owners = {f"m{number}": battery for number in range(1, 8)}
@@ -168,8 +177,10 @@ def test_moved_load_needs_five_batteries_and_a_slot_is_never_summed_twice(tmp_pa
         step = -100 if member == "m1" else 100
         return [BatteryReport(noon_s + 3600 * hour, 500 + step * hour) for hour in range(-2, 3)]
 
-    monkeypatch.setattr(batteries, "find_planned_battery", lambda _, __, member: owners.get(member))
-    monkeypatch.setattr(batteries, "list_battery_reports", list_reports)
+    monkeypatch.setattr(
+        moved_load, "find_planned_battery", lambda _, __, member: owners.get(member)
+    )
+    monkeypatch.setattr(moved_load, "list_battery_reports", list_reports)
     reader = MarketReader(site.folder)
     assert not reader.read(now).details.moved
     assert [row[1:3] for row in reader.read(now.replace(hour=13)).details.moved] == [(6000, 0)]

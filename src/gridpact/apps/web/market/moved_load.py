@@ -1,7 +1,8 @@
-"""The load that members' planning batteries have moved, by their reported state of charge."""
+"""The load that members' planning batteries have moved, and in a demo also their cars."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -15,11 +16,11 @@ from gridpact.operations.view import LedgerView
 
 
 class MovedLoad(NamedTuple):
-    """The energy that batteries took and gave in a slot; 0 where it is hidden."""
+    """The energy by which devices raised and lowered the load of a slot; 0 where it is hidden."""
 
     slot: Exchange
-    charged_wh: int
-    discharged_wh: int
+    raised_wh: int
+    lowered_wh: int
 
 
 def read_moved_load(
@@ -43,3 +44,16 @@ def read_moved_load(
         sums_wh = (sum(side) if is_complete or is_anonymous(side) else 0 for side in sides)
         rows.append(MovedLoad(slot, *sums_wh))
     return rows
+
+
+def read_moved_cars(folder: Path, slots: Sequence[Exchange]) -> list[MovedLoad]:
+    """Compare a demo's cars with their usual charging, which nobody knows of a real car."""
+    # A real community's server does not load the demo's simulation.
+    from gridpact.lab.demo_village.device_log import list_device_slots
+
+    moved_wh: Counter[int] = Counter()
+    for own in list_device_slots(folder, slots[0].start_s, slots[-1].end_s) if slots else ():
+        moved_wh[own.start_s] += own.car_wh - own.usual_car_wh
+    return [
+        MovedLoad(slot, max(wh, 0), max(-wh, 0)) for slot in slots if (wh := moved_wh[slot.start_s])
+    ]
