@@ -156,15 +156,23 @@ def plot_energy(day: MarketDay, translator: Translator, height: int) -> Plot:
 def plot_details(day: MarketDay, details: Details, translator: Translator) -> dict[str, Plot]:
     """Draw the charts of the market's own cards, by the name of the card."""
     plots = {}
+    cards = details.list_cards()
+    heights = dict.fromkeys(cards, SMALL)
+    if details.streets and len(cards) % 2 == 0:  # The streets come last, in rows of two cards.
+        heights[cards[-2]] = min(max(SMALL, details.streets.height - 50), MEDIUM)
     if details.stages:
         text = translator.gettext("Traded power over the day, by stage of the auction.")
         stages = [(row.slot, row[1:]) for row in details.stages]
-        plots["stages"] = _plot_bars(day, text, stages, ("community", "out", "grid"), translator)
+        plots["stages"] = _plot_bars(
+            day, text, stages, ("community", "out", "grid"), translator, heights["stages"]
+        )
     batteries = translator.gettext("Charging and discharging of the batteries over the day.")
     cars = translator.gettext("The cars' charging over the day, compared with their usual times.")
     for name, rows, text in (("moved", details.moved, batteries), ("cars", details.cars, cars)):
         if moved := [(row.slot, (row.raised_wh, -row.lowered_wh)) for row in rows]:
-            plots[name] = _plot_bars(day, text, moved, ("solar", "community"), translator)
+            plots[name] = _plot_bars(
+                day, text, moved, ("solar", "community"), translator, heights[name]
+            )
     if details.requests:
         text = translator.gettext("Requested, offered and traded power over the day.")
         lines = (
@@ -174,7 +182,7 @@ def plot_details(day: MarketDay, details: Details, translator: Translator) -> di
             )
             for get_wh in map(attrgetter, ("requested_wh", "slot.energy_wh", "offered_wh"))
         )
-        plots["requests"] = _plot_supply(day, text, lines, translator, SMALL)
+        plots["requests"] = _plot_supply(day, text, lines, translator, heights["requests"])
     return plots
 
 
@@ -184,12 +192,13 @@ def _plot_bars(
     rows: Sequence[tuple[Exchange, Sequence[int]]],
     colours: Sequence[str],
     translator: Translator,
+    height: int,
 ) -> Plot:
     """Draw each slot's energies as a stack of mean powers."""
     stacks = {slot: [_to_kw(wh, slot) for wh in energies_wh] for slot, energies_wh in rows}
     low = min(sum(kw for kw in stack if kw < 0) for stack in stacks.values())
     high = max(sum(kw for kw in stack if kw > 0) for stack in stacks.values())
-    plot = _plot_day(day, description, "kW", low, high, translator, SMALL)
+    plot = _plot_day(day, description, "kW", low, high, translator, height)
     plot.is_mirrored = True
     for (start_s, end_s, *_), stack in stacks.items():
         parts = [(kw, f"f-{colour}") for kw, colour in zip(stack, colours, strict=True)]
