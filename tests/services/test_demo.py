@@ -165,7 +165,7 @@ def test_a_papers_demo_trades_for_a_day_on_its_validators(start_demo, paper):
     assert any(read_slot(hour).traded_wh for hour in range(11, 24))
     assert any(read_slot(hour).traded_wh for hour in range(24, hours.stop))
     office = Office.open(demo.folder)
-    assert office.issued_periods() == {"2026-04"}
+    wait_until(lambda: Office.open(demo.folder).issued_periods() == {"2026-04"}, pause_s=2)
     assert compare_with_anchors(
         demo.folder, read_contact(demo.folder, office.settings.parent)
     ).latest
