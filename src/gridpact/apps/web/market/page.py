@@ -74,7 +74,8 @@ def find_current_slot(day: MarketDay, now: datetime) -> Slot | None:
 
 def _compose(state: MarketState, context: RequestContext) -> Page:
     day, translator = state.day, context.translator
-    unit, plots, mean = get_price_unit(context.site.currency), {}, None
+    unit, mean = get_price_unit(context.site.currency), None
+    plots: dict[str, Plot] = {}
     has_prices = day is not None and bool(day.tariffs)
     has_energy = day is not None and bool(day.measured)
     has_carbon = has_energy and state.carbon is not None
