@@ -67,7 +67,10 @@ def test_a_corrected_day_is_the_same_unbilled_invoiced_and_ended(folder, open_fo
     check_slots(history, NOVEMBER)
     for member in MEMBERS:
         ended = history.read_slots(member, day(30))
-        assert [slot[:6] for slot in ended] == [slot[:6] for slot in slots[member]]
+        assert [slot[:4] for slot in ended] == [slot[:4] for slot in slots[member]]
+        # An ended day's slots are fitted to its bill, which does not say who got a slot's last Wh.
+        for after, before in zip(ended, slots[member], strict=True):
+            assert after[4:6] == pytest.approx(before[4:6], abs=1)
 
 
 def test_market_blocks_keep_the_office_records_and_update_the_entries(folder, open_folder):
