@@ -14,7 +14,7 @@ import msgspec
 import pytest
 from tests.support import node_runs
 from tests.support.keyboard_user import list_barriers
-from tests.support.searches import cases
+from tests.support.searches import IS_FULL, cases
 from tests.support.small_village import PROGRAM
 from tests.support.waiting import HANG_S
 
@@ -174,6 +174,10 @@ def test_a_papers_demo_trades_for_a_day_on_its_validators(start_demo, paper):
     assert audit_ledger(locate_validators(demo.folder)["town"] / LEDGER).violations == []
     demo.server.kill()
     wait_until(lambda: not demo.list_processes())
+
+
+# A market day takes 26 minutes, so other runs try the presets in one process instead.
+test_a_papers_demo_trades_for_a_day_on_its_validators.__test__ = IS_FULL
 
 
 def test_a_guest_tries_to_break_the_ledger(start_demo, browser):
