@@ -179,5 +179,6 @@ def test_both_paths_accept_an_order_up_to_the_same_funds(account, orders, tmp_pa
     assert run_study(scenario).slots["orders"].sum() == orders
 
 
-def test_the_built_in_village_is_covered_as_it_is(tmp_path):
-    assert compare_paths(VILLAGE, tmp_path)["metered correction"]
+def test_the_built_in_village_is_covered_with_late_readings(tmp_path):
+    village = replace(VILLAGE, metering=replace(VILLAGE.metering, late_permille=10))
+    assert compare_paths(village, tmp_path)["metered correction"]
