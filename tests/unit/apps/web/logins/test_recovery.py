@@ -60,6 +60,7 @@ def test_the_offices_agents_go_on_with_the_new_key(tmp_path):
         roster = build_roster(client.app.state.site.folder.community)
         assert roster(Office.open(folder).view)
         client.post(PATH, data={"code": code, "passphrase": NEW, "passphrase_again": NEW})
-        with patch.object(agents, "open_author", wraps=agents.open_author) as open_author:
+        target = "gridpact.community.actions.roster.open_author"
+        with patch(target, wraps=agents.open_author) as open_author:
             assert roster(Office.open(folder).view)
     assert open_author.call_args.args[1].public == unlock(folder / KEY, NEW.encode()).public
