@@ -285,7 +285,7 @@ def test_page_has_the_general_sections_and_a_plot_for_each_placeholder() -> None
     assert rows(files["-penalties.csv"])[0]["penalty_nano"] == "300000000"
     names = [section.attributes["id"] for section in page.all("section")]
     assert names == [
-        *("bills", "microgrids", "trade", "costs", "energy"),
+        *("energy", "microgrids", "trade", "costs", "bills"),
         *("penalties", "storage", "ledger", "method"),
     ]
 
