@@ -31,7 +31,7 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.oversight.types import Provenance, provenance_key
 from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.keys import position_key, slot_key
-from gridpact.ledger.rules.timetable import list_plans
+from gridpact.ledger.rules.timetable import Lapse, lapse_key, list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
 from gridpact.node.engine.identity import stored_engine
 from gridpact.node.health.office_conditions import check_office
@@ -161,6 +161,8 @@ def test_a_papers_demo_trades_for_a_day_on_its_validators(start_demo, paper):
     for hour in hours:
         wait_until(partial(has_reached, Phase.CLEARED, hour), pause_s=5)
         assert demo.is_up()
+        with read_ledger(demo.folder / LEDGER) as view:
+            assert view.get(lapse_key(MARKET, compute_begin_s(hour)), Lapse) is None
     wait_until(partial(has_reached, Phase.FINAL, 12))
     assert any(read_slot(hour).traded_wh for hour in range(11, 24))
     assert any(read_slot(hour).traded_wh for hour in range(24, hours.stop))
