@@ -239,6 +239,8 @@ def _state_figures(document: Document, translator: Translator) -> Iterator[Messa
             yield Message("After fees, the community cost you *{amount} extra*.", amount=amount)
         elif document.organiser:  # The organiser's fees are on an invoice of their own.
             yield Message("With this seller, you saved *{amount}*.", amount=amount)
+        elif document.kind == "self_billed":  # The member's fees are on its invoice.
+            yield Message("By selling to neighbours, you gained *{amount}*.", amount=amount)
         else:
             yield Message("You saved *{amount}* after fees.", amount=amount)
         if any(map(document.is_correction, document.lines)):

@@ -75,6 +75,16 @@ class PeriodView(NamedTuple):
     """The mean price that the member received from neighbours, without VAT."""
     latest_year: tuple[int, Saving] | None
     """For a year in a community, the result of `MoneyView.sum_latest_year`."""
+    is_corrected: bool
+    """Whether the days differ from the period's documents, on which the saving rests."""
+
+
+class _Savings(NamedTuple):
+    shown: Saving | None = None
+    uninvoiced: Saving | None = None
+    whole: Saving | None = None
+    """The saving of all days, which gives their mean price."""
+    is_corrected: bool = False
 
 
 class _Prices(NamedTuple):
@@ -122,7 +132,7 @@ class EnergyReader:
             return None
         day = self._settled[1]
         totals = self._history.sum_member(self._member, day, day)
-        saving, _ = self._read_savings(Period("day", day), {day: totals})
+        saving = self._read_savings(Period("day", day), {day: totals}).whole
         return _split(totals, day, SECONDS_PER_HOUR, self._compute_prices(totals, day, saving))
 
     def read_period(self, length: Length, day: date | None) -> PeriodView | None:
@@ -151,8 +161,7 @@ class EnergyReader:
             totals.import_wh or totals.own_solar_wh
         )
         co2_ug = self._compute_grid_co2_ug(totals.sold_wh) if is_seller else totals.grid_co2_ug
-        saving, uninvoiced = self._read_savings(period, days)
-        whole = saving + uninvoiced if saving and uninvoiced else saving
+        saving, uninvoiced, whole, is_corrected = self._read_savings(period, days)
         latest_year = None
         if saving and days and length == "year":
             money = context.community.read().money
@@ -163,6 +172,7 @@ class EnergyReader:
             uninvoiced,
             *self._compute_prices(totals, max(days, default=period.day), whole),
             latest_year,
+            is_corrected,
         )
 
     def _compute_prices(self, totals: Totals, day: date, saving: Saving | None) -> _Prices:
@@ -178,11 +188,9 @@ class EnergyReader:
             return _Prices(saving.price_micro_per_kwh, sale)
         return _Prices(add_charges(Side.BID, totals.paid_nano, totals.bought_wh), sale)
 
-    def _read_savings(
-        self, period: Period, days: dict[date, Totals]
-    ) -> tuple[Saving | None, Saving | None]:
+    def _read_savings(self, period: Period, days: dict[date, Totals]) -> _Savings:
         if (community := self._context.folder.community) is None:
-            return None, None
+            return _Savings()
         money = community.read().money
         invoiced = money.sum_saving(self._member, period.first, period.last)
         others = {
@@ -192,8 +200,11 @@ class EnergyReader:
         }
         estimate = money.estimate_saving(self._member, others)
         if not invoiced.periods:
-            return estimate, None
-        return invoiced, estimate if estimate.cents else None
+            return _Savings(estimate, whole=estimate)
+        billed = {day: totals for day, totals in days.items() if day not in others}
+        is_corrected = money.is_corrected(self._member, billed)
+        whole = money.estimate_saving(self._member, days) if is_corrected else invoiced + estimate
+        return _Savings(invoiced, estimate if estimate.cents else None, whole, is_corrected)
 
     def _compute_grid_co2_ug(self, energy_wh: int) -> int:
         community = self._context.folder.community

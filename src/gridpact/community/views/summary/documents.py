@@ -76,6 +76,11 @@ class Comparer(NamedTuple):
             own = (supply for supply in supplies if supply.first_day >= document.first_day)
             fee = average_network_fee([(round(supply.energy_wh), supply.prices) for supply in own])
         bought_wh, cost_nano = (0, 0) if is_sale else document.sum_purchases(fee)
+        corrected_fee_nano = sum(
+            supply.energy_wh * supply.prices.network_fee
+            for supply in supplies
+            if supply.first_day < document.first_day and not is_sale
+        )
         saving = Saving(
             sign * (elsewhere_cents - energy_cents),
             sign * (counted.total_cents - energy_cents),
@@ -85,6 +90,7 @@ class Comparer(NamedTuple):
             frozenset(prices.network_fee for prices in used if not is_sale),
             bought_wh,
             cost_nano,
+            round_cents(bought_wh * fee + corrected_fee_nano),
         )
         return saving, supplies
 
@@ -124,7 +130,7 @@ def explain_saving(document: Document, saving: Saving) -> list[tuple[Message, in
     """Return the labelled cents that add up to the saving of a document's recipient."""
     elsewhere_cents = saving.energy_cents + document.sign * document.energy_cents
     if document.kind == "invoice":
-        fee_cents = round_cents(saving.cost_nano - document.sum_purchases(0)[1])
+        fee_cents = saving.network_fee_cents
         rows = [
             (Message("The same energy from your supplier"), elsewhere_cents + fee_cents),
             (Message("Network fee, which you still pay"), -fee_cents),

@@ -96,6 +96,19 @@ class MoneyView:
                 return self._compare(member, valid, is_sale)[0]
         return None
 
+    def is_corrected(self, member: str, days: Mapping[date, Totals]) -> bool:
+        """Return whether the days of invoiced periods differ from those periods' documents."""
+        billed_wh = 0
+        for document, _ in self._documents.get(member, ()):
+            is_own = any(document.first_day <= day <= document.last_day for day in days)
+            for line in document.lines:
+                if document.is_correction(line) and (is_own or line.first_day in days):
+                    return True
+                if is_own:
+                    billed_wh += line.energy_wh
+        # New readings change the days before any document bills the difference.
+        return billed_wh != sum(totals.bought_wh + totals.sold_wh for totals in days.values())
+
     def get_comparison(self, member: str, day: date) -> Comparison:
         """Return the prices that a member would have on a day without the community."""
         ((_, _, common),) = self._list_prices(day, day)

@@ -33,6 +33,8 @@ class Saving:
     """The energy from members, without corrections of earlier periods."""
     cost_nano: int = 0
     """The cost of `bought_wh` with VAT and the network fee."""
+    network_fee_cents: int = 0
+    """The network fee on the invoiced energy, with corrections of earlier periods."""
 
     @property
     def price_micro_per_kwh(self) -> int | None:
@@ -59,6 +61,7 @@ class Saving:
             self.network_fee_micro_per_kwh | other.network_fee_micro_per_kwh,
             self.bought_wh + other.bought_wh,
             self.cost_nano + other.cost_nano,
+            self.network_fee_cents + other.network_fee_cents,
         )
 
     def describe(self, unit: str) -> list[Message]:

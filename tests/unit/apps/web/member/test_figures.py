@@ -74,12 +74,14 @@ def test_every_page_has_the_figures_of_the_invoice(folder, member, count):
         MONTH: (price, saving, f"CO₂ {carbon}"),
         YEAR: (price, saving, f"CO₂ {carbon}"),
         DAY: (price, f"CO₂ {carbon}"),
+        "/me/trading?side=buy&day=2026-11-30": (price,),
         f"/me/invoices/{invoice.number}": (price, saving, carbon),
         "/me/invoices": (saving,),
         "/me/statements?year=2026": (saving,),
     }
     with browse(folder, member) as client:
         texts |= {path: words_of(client.get(path)) for path in expected}
+        assert 'id="corrected"' not in client.get(MONTH).text
     with clicking(folder) as client:
         for path in (f"/office/members/{member}", "/office/gains"):
             texts[path] = words_of(client.get(path))
@@ -121,6 +123,33 @@ def test_january_shows_the_saving_of_last_year(tmp_path):
             assert words_of(client.get(f"/me?day={when}")).count("19.4 ct/kWh") == 2
     with clicking(office.folder, today=invoice.issued) as client:
         assert f"2025 {saving}" in words_of(client.get("/office/members/m1"))
+
+
+def test_corrected_readings_weight_the_price_and_the_network_fee(tmp_path):
+    table = f"Name;Zählpunkt;Richtung;von;bis\nAda;{ADA};Verbrauch;31.10.2026;01.11.2026\n"
+    office = new_office(tmp_path, f"{table}Sun;{SUN};Erzeugung;31.10.2026;01.11.2026\n")
+    office = configure(office, vat='"standard"', shared="{2026-01-01 = 12, 2026-11-01 = 20}")
+    days = date(2026, 10, 31), date(2026, 11, 1)
+    take(office, *(day_file(tmp_path, when) for when in days))
+    first, _ = close_period(office, "2026-10")
+    take(office, day_file(tmp_path, days[0], sun=0.5))
+    price = f"{(0.5 * 12 + 20) / 1.5 * WITH_VAT + NETWORK_FEE_CENTS:.1f} ct/kWh"
+
+    def check_pages():
+        with browse(office.folder, today=date(2026, 12, 3)) as client:
+            assert price in words_of(client.get(YEAR))
+            assert 'id="corrected"' in client.get("/me?period=month&day=2026-10-31").text
+
+    check_pages()
+    invoice, _ = close_period(office, "2026-11")
+    check_pages()
+    saving = CommunitySource(office.folder).read().money.compare_document("m1", invoice)
+    energy_kwh = first.energy_wh / 2 / 1000
+    assert [cents for _, cents in explain_saving(invoice, saving)] == [
+        energy_kwh * RETAIL_CENTS,
+        -energy_kwh * NETWORK_FEE_CENTS,
+        -invoice.total_cents,
+    ]
 
 
 def test_the_price_by_contract_has_the_vat_of_each_seller(tmp_path):
