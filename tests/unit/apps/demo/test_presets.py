@@ -105,6 +105,10 @@ def test_a_papers_market_trades_on_its_engine(paper, tmp_path):
     site = open_village_site(Village(folder, bool, faults))
     with connect(site) as client:
         assert client.get("/").status_code == 200
+        if market == "microgrid":
+            client.post(f"/homes/{read_people(folder)[0].id}")
+            pages = (client.get(f"/me/trading?side={side}").text for side in ("buy", "sell"))
+            assert any('data-source="traded"' in page for page in pages)
         is_offered = "/demo/blocks/sign-twice" in client.get("/network").text
         client.post("/demo/blocks/sign-twice", follow_redirects=False)
     site.accounts.close()

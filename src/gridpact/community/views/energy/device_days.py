@@ -8,14 +8,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, cast
 
-from gridpact.core.model import FeePayer, Phase, Side, SlotContracts, SlotReadings, SlotState
+from gridpact.core.model import (
+    Agreement,
+    FeePayer,
+    Phase,
+    Side,
+    SlotContracts,
+    SlotReadings,
+    SlotState,
+)
 from gridpact.ledger.days.corrections import SlotShare, divide_slot
 from gridpact.ledger.days.trading import NO_ENERGY, BillableEnergy, DayPrices, SlotPrice, TradedSlot
 from gridpact.ledger.rules.keys import UNBILLED, metering_key, position_key, slot_key
 from gridpact.ledger.rules.terms import MarketTerms, get_terms_on
+from gridpact.ledger.settlement import NO_BILL, add_lines
+from gridpact.markets.microgrid.confirmation import confirmed_lines
+from gridpact.markets.microgrid.settlement import MicrogridReading
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from gridpact.community.views.energy.day_source import DaySource
     from gridpact.ledger.days.intervals import DayReadings
@@ -57,11 +68,46 @@ def divide_device_readings(
         slot = cast("SlotState", source.view.value(slot_key(source.market.market, start_s)))
         records = {member: _build_record(source, day, member, start_s, end_s) for member in shares}
         energies = {member: record.energy for member, record in records.items()}
+        records |= _confirm_bargain(source, start_s, slot, energies)
         price = SlotPrice(start_s, slot.turnover_nano // max(1, slot.traded_wh), slot.traded_wh)
         divided = divide_slot(records, energies, price, slot.tariff, day.prices.payer)
         for member, share in divided.items():
             shares[member].append(share)
     return shares
+
+
+def _confirm_bargain(
+    source: DaySource, start_s: int, slot: SlotState, energies: Mapping[str, BillableEnergy]
+) -> dict[str, TradedSlot]:
+    """Return the records of microgrids, which have agreements instead of contracts."""
+    market = source.market.market
+    agreements = {
+        member: agreed
+        for member in sorted(energies)
+        if (
+            agreed := source.view.get(
+                position_key("agreements", member, market, start_s), Agreement
+            )
+        )
+    }
+    if not agreements:
+        return {}
+    lines = confirmed_lines(
+        market=market,
+        slot_start_s=start_s,
+        tariff=slot.tariff,
+        agreements=agreements,
+        metered={
+            member: MicrogridReading(energy.surplus_wh, energy.need_wh, "")
+            for member, energy in energies.items()
+        },
+    )
+    records = {}
+    for member, own in lines.items():
+        sums = add_lines(NO_BILL, own, [])
+        amounts = sums.bought_wh, sums.purchases_nano, sums.sold_wh, sums.sales_nano
+        records[member] = TradedSlot(start_s, *energies[member], *amounts)
+    return records
 
 
 def _build_record(
