@@ -16,8 +16,8 @@ from gridpact.apps.web.office.members import (
 )
 from gridpact.apps.web.office.members.details import edit_supplier_prices, show_member
 from gridpact.apps.web.office.members.listing import list_members
+from gridpact.apps.web.office.members.standing import list_standings, show_standing
 from gridpact.apps.web.site import Part
-from gridpact.apps.web.standing import list_standings, show_standing
 
 _MODULES = (
     *(access, applications, change_requests, eda, editing),
