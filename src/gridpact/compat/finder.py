@@ -15,7 +15,7 @@ from types import CodeType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from gridpact.compat.names import RENAMED
-from gridpact.compat.paths import MOVED
+from gridpact.compat.paths import ABSORBED, MOVED
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,7 +28,8 @@ def _translate(path: str) -> str:
     head = path
     while head and head not in MOVED:
         head = head.rpartition(".")[0]
-    return MOVED[head] + path[len(head) :] if head else path
+    # A module may have moved again within its package's new place.
+    return _translate(MOVED[head] + path[len(head) :]) if head else path
 
 
 def _index_by_current_package() -> dict[str, str]:
@@ -59,6 +60,7 @@ def resolve_path(name: str) -> str:
 
 
 _RENAMED_BY_MODULE = {resolve_path(_PREFIX + path): names for path, names in RENAMED.items()}
+_WITH_FORMER_NAMES = {*_RENAMED_BY_MODULE, *(_PREFIX + path for path in ABSORBED)}
 
 
 def _serve_former_names(module: ModuleType, names: dict[str, str]) -> None:
@@ -77,6 +79,19 @@ def _serve_former_names(module: ModuleType, names: dict[str, str]) -> None:
     exported += [former for former, current in names.items() if current in exported]  # `import *`
 
 
+def _serve_absorbed_module(package: ModuleType, path: str) -> None:
+    """Give a package the names of the module that used to have its path."""
+
+    def get_attribute(name: str) -> object:
+        # `from package import module` asks for an attribute before it imports that module.
+        is_module = PathFinder.find_spec(name, package.__path__) is not None
+        if is_module or name.startswith("__"):
+            raise AttributeError(f"module {package.__name__!r} has no attribute {name!r}")
+        return getattr(import_module(path), name)
+
+    vars(package)["__getattr__"] = get_attribute
+
+
 class _RenamingLoader:
     """Wrapper of a module's own loader that adds the module's former names."""
 
@@ -88,7 +103,10 @@ class _RenamingLoader:
 
     def exec_module(self, module: ModuleType) -> None:
         self._loader.exec_module(module)
-        _serve_former_names(module, _RENAMED_BY_MODULE[module.__name__])
+        if path := ABSORBED.get(module.__name__.removeprefix(_PREFIX)):
+            _serve_absorbed_module(module, _PREFIX + path)
+        else:
+            _serve_former_names(module, _RENAMED_BY_MODULE[module.__name__])
 
 
 class _AliasLoader:
@@ -118,7 +136,7 @@ class MovedModuleFinder:
         cls, name: str, path: Sequence[str] | None = None, _target: object = None
     ) -> ModuleSpec | None:
         """Handle former paths and modules with former names; leave the rest to the next finder."""
-        if name in _RENAMED_BY_MODULE and (own := PathFinder.find_spec(name, path)):
+        if name in _WITH_FORMER_NAMES and (own := PathFinder.find_spec(name, path)):
             own.loader = _RenamingLoader(own.loader)  # type: ignore[assignment]
             return own
         current = resolve_path(name)

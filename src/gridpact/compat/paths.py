@@ -516,3 +516,6 @@ MOVED = {
     "web.tries": "apps.web.rate_limit",
     "web.visits": "apps.web.request_context",
 }
+
+ABSORBED: dict[str, str] = {}
+"""Modules whose former path is now a package, which also serves their names."""
