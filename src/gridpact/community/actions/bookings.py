@@ -18,6 +18,7 @@ from gridpact.community.database.statements import read_mappings
 from gridpact.community.findings import Finding
 from gridpact.community.payments import reassignment, remapping
 from gridpact.community.payments.lost_batches import find_lost_batches
+from gridpact.community.payments.other_items import suggest_accounts
 from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
 from gridpact.community.payments.statement_balances import (
     StatementRecords,
@@ -61,6 +62,8 @@ class Question(NamedTuple):
     """The entry that this one may duplicate."""
     note: Message | None = None
     """The remedy if the entry names an invoice that is paid to its seller, or is a short sum."""
+    accounts: tuple[OpenItem, ...] = ()
+    """The payments on account of the members whose IBAN the entry has."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -365,6 +368,7 @@ def list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question,
             if entry.similar_id and entry.state is State.POSSIBLE_DUPLICATE
             else None,
             note,
+            () if note else suggest_accounts(books.office, entry.row),
         )
         for entry in map(books.entries.__getitem__, ids)
         if entry.state in PENDING

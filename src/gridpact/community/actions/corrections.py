@@ -18,6 +18,7 @@ from gridpact.community.views.allowances import has_allowances
 from gridpact.community.views.certificates import has_certificates
 from gridpact.core.text.amounts import money_text
 from gridpact.core.text.translation import Message, Plain, join_messages
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import (
     BillDay,
     MemberDay,
@@ -60,7 +61,10 @@ class Correction(NamedTuple):
 
     def describe(self) -> Message:
         """Describe the correction in one sentence."""
-        member, currency, amount = self.member, self.currency, money_text(abs(self.amount_nano))
+        member, currency = self.member, self.currency
+        amount: str | Message = money_text(abs(self.amount_nano))
+        if 0 < abs(self.amount_nano) < NANO_PER_CENT:
+            amount = Message("less than {amount}", amount=money_text(NANO_PER_CENT))
         first, last = Plain(self.days[0]), Plain(self.days[-1])
         return join_messages(
             " ",

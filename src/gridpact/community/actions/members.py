@@ -276,17 +276,21 @@ def _read_fields(office: Office, member_id: str) -> Fields:
 
 
 def _check_table(office: Office, update: Update) -> list[Finding]:
-    """Return the findings that every import of the same table would repeat."""
+    """Return the notes on a table, and a warning for each question that it raises."""
     members = [person.member for person in update.people if not person.is_forgotten]
     questions = select_open(office, ask_about_terms(office, members))
+    stored = [person.member for person in read_people(office.folder) if not person.is_forgotten]
+    known = {(item.id, item.value) for item in ask_about_terms(office, stored)}
+    raised = [item for item in questions if (item.id, item.value) not in known]
     notes = list(describe_billing(office.settings, members))
+    notes += (item.finding.message for item in questions if item not in raised)
     if update.unused:  # Those that may matter are `column_doubtful` too.
         notes.append(
             Message("columns that are not used: {columns}", columns=", ".join(update.unused))
         )
     return [
         *list_findings("member_remark", Level.NOTE, notes),
-        *list_findings("member_remark", Level.WARNING, (q.finding.message for q in questions)),
+        *list_findings("member_remark", Level.WARNING, (q.finding.message for q in raised)),
     ]
 
 
@@ -322,8 +326,10 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
 def _check_mandates(office: Office, update: Update) -> Iterator[Problem]:
     debited = read_debited_mandates(office.folder)
     remedy = Message("If you leave it empty, the mandate gets one automatically.")
+    stored = {person.id: person.member.mandate for person in read_people(office.folder)}
     for person in update.people:
         member = person.member
-        if member.mandate and reuses_reference(member, debited.get(person.id, ())):
+        is_new = member.mandate != stored.get(person.id)
+        if member.mandate and is_new and reuses_reference(member, debited.get(person.id, ())):
             fault = explain_reused_reference(member.mandate)
             yield Problem(member.name, join_messages(" ", fault, remedy))

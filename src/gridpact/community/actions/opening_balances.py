@@ -14,8 +14,10 @@ from gridpact.community.database.opening_balances import (
     make_opening_reference,
     post_opening_balance,
 )
+from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.directory import payer_named, read_people
 from gridpact.community.payments.bad_debts import require_bookable
+from gridpact.community.payments.balances import payable_documents
 from gridpact.community.payments.ledger_balances import (
     book_manually,
     check_manual_bookings,
@@ -33,7 +35,6 @@ if TYPE_CHECKING:
     from datetime import date
     from sqlite3 import Connection
 
-    from gridpact.community.findings import Finding
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
@@ -110,9 +111,17 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
         return {key: item.cents for key, item in read_opening_balances(office.folder).items()}
 
     def _check(self, office: Office, changes: list[OpeningBalance]) -> Iterator[Finding]:
+        first = {member: item.number for _, member, item in reversed(payable_documents(office))}
         for change in changes:
             require_bookable(office, make_opening_reference(change.member), change.name)
-        yield from ()
+            if change.cents and change.member in first:
+                text = Message(
+                    "{name} has documents already, from {number} on. The opening balance is added "
+                    "to them, so it must contain only what was open before.",
+                    name=change.name,
+                    number=first[change.member],
+                )
+                yield Finding("opening_after_invoice", Level.WARNING, text)
 
     def _post(self, db: Connection, member: str, change_cents: int) -> None:
         post_opening_balance(db, member, change_cents, self.day)

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.accepted_timeline import accept_corrected_values
 from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.differences import apply_correction, check_plan, hash_differences
 from gridpact.community.actions.issuance.period_facts import store_inferred_facts
+from gridpact.community.actions.reminders import describe_extent
 from gridpact.community.actions.settings_file import settle_outdated_days
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
+from gridpact.community.database.journal import Account
 from gridpact.community.database.period_facts import FEES, PRICES, TARIFF
 from gridpact.community.database.year_lock import read_locked_year, save_locked_year
 from gridpact.community.findings import Finding, Level, list_findings
@@ -19,6 +22,7 @@ from gridpact.community.governance.fee_checks import require_agreed_fees
 from gridpact.community.governance.price_checks import require_agreed_prices
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
+from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.periods.differences import (
     Difference,
     list_differences,
@@ -34,8 +38,7 @@ from gridpact.core.text.translation import Message, verbatim
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from datetime import date
+    from collections.abc import Iterator, Sequence
 
     from gridpact.community.office import Office
 
@@ -161,16 +164,27 @@ class LockYear(Action[None, None]):
             )
             findings.append(Finding("unmatched_entries", Level.CONFIRM, text))
         if self.is_locked:
-            findings += [
-                Finding(
-                    "balance_differs",
-                    Level.WARNING,
-                    describe_comparison(check, self.year, office.settings.currency),
-                )
-                for check in compute_cash_report(office, read_records(office), self.year).accounts
-                if check.difference_cents
-            ]
+            findings += self._check_bank(office)
         return Plan(None, findings, needs_key=False)
+
+    def _check_bank(self, office: Office) -> Iterator[Finding]:
+        accounts = compute_cash_report(office, read_records(office), self.year).accounts
+        for check in accounts:
+            if check.difference_cents:
+                text = describe_comparison(check, self.year, office.settings.currency)
+                yield Finding("balance_differs", Level.WARNING, text)
+        last_day = read_coverage(office).last_day
+        is_covered = last_day is not None and last_day >= date(self.year, 12, 31)
+        # An entered balance does as well, because the table of a quiet account ends early.
+        checked = [item.is_closing_checked for item in accounts if item.account is Account.BANK]
+        if not (is_covered or (checked and all(checked))):
+            text = Message(
+                "{extent} A locked year takes no more entries, so import the statements up to the "
+                "end of {year} first.",
+                extent=describe_extent(last_day),
+                year=str(self.year),
+            )
+            yield Finding("statement_needed", Level.CONFIRM, text)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the lock."""

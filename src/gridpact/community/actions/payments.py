@@ -45,6 +45,7 @@ from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
 from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_member
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.payments.write_offs import list_write_offs, sum_by_member, write_off
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.bank_files import list_earlier_files
@@ -106,6 +107,7 @@ class BookPayments(Action[Draft, Report]):
 
     def apply(self, session: Session, preview: Draft) -> ActionOutcome[Report]:
         """Write the bookings."""
+        known = list_discrepancies(session.office)
         report = preview.commit(session.key)
         if mappings := preview.new_mappings:
             with write_database(session.office.folder) as db:
@@ -127,7 +129,7 @@ class BookPayments(Action[Draft, Report]):
         )
         summary = summary if report.unmatched else Message("Bank statement imported.")
         # No finding of the plan, so that `--strict` accepts statements in any order.
-        return ActionOutcome(report, summary, [*findings, *check_statements(session.office)])
+        return ActionOutcome(report, summary, [*findings, *check_statements(session.office, known)])
 
 
 @dataclass(frozen=True)

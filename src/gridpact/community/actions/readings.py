@@ -27,6 +27,7 @@ from gridpact.community.actions.types import (
     compute_digest,
 )
 from gridpact.community.findings import Level, list_findings
+from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.readings.formats import forget_format
 from gridpact.community.readings.gaps import describe_waiting
 from gridpact.community.readings.inbox import MIN_AGE_S, reject_file
@@ -125,6 +126,7 @@ class ProcessInbox(DirectAction[InboxReport]):
     def apply(self, session: Session, preview: None) -> ActionOutcome[InboxReport]:
         """Process the files."""
         answers, remarks = read_answers(session.office, self.now_s, self.min_age_s)
+        known = list_discrepancies(session.office)
         report = process_inbox(
             session.office, lambda: session.key, self.now_s, self.min_age_s, remarks
         )
@@ -142,7 +144,7 @@ class ProcessInbox(DirectAction[InboxReport]):
                 count=len(report.booked),
             )
             summary = join_messages(" ", summary, booked)
-            findings += check_statements(session.office)
+            findings += check_statements(session.office, known)
         if answers:
             recorded = Message("EDA messages read: {number}.", number=answers)
             summary = join_messages(" ", summary, recorded)

@@ -412,9 +412,10 @@ class Matcher:
         return item.paid_cents - self._set_offs.get(item.reference, 0)
 
     def _is_payout(self, row: BankRow, reference: str, cents: int, open_cents: int) -> bool:
-        """Return whether outgoing money is a payout or a refund rather than a return."""
+        """Return whether outgoing money is a payout, refund or advance rather than a return."""
+        is_advance = self.items[reference].balance_type == "payment_on_account"
         is_owed = reference in self._credits or open_cents <= cents
-        return not row.reason and (is_owed or cents in self._sent[reference])
+        return not row.reason and (is_owed or is_advance or cents in self._sent[reference])
 
     def _find_returned(self, reference: str, cents: int) -> int:
         """Return the largest direct debit that an outgoing amount can be the return of, or 0."""

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 LEAVE = "leave"
 """The answer that changes nothing, and keeps a question quiet while its values stay the same."""
+ASKED = "asked"
+"""Stands in for the answer to a question that an import has raised."""
 
 
 class Answer(NamedTuple):

@@ -193,7 +193,8 @@ def _classify(db: Connection, entry: Entry, reference: str, cents: int) -> Entry
     query = "SELECT 1 FROM sepa_items WHERE (reference, cents) = (?, ?)"
     if entry.row.reason or db.execute(query, (reference, -cents)).fetchone():
         return EntryType.RETURN
-    is_on_account = cents > 0 and parse_account_reference(reference)
+    is_ordered = db.execute(query, (reference, cents)).fetchone()
+    is_on_account = parse_account_reference(reference) and not is_ordered
     return EntryType.PAYMENT_ON_ACCOUNT if is_on_account else EntryType.PAYMENT
 
 

@@ -16,6 +16,7 @@ from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import CarriedAmount
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import (
+    Due,
     booked_until,
     dues,
     entries_of,
@@ -25,6 +26,7 @@ from gridpact.community.payments.balances import (
 )
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.community.readings.day_prices import first_unbilled_day
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -104,13 +106,27 @@ def _list_carried(office: Office, settled: Mapping[str, int], drafted: set[str])
     before, carried = read_set_offs(office), defaultdict(list)
     for due in dues(office):
         reference = due.item.reference
-        if due.item.balance_type == "payment_on_account":  # A credit note must not pay it back.
+        if due.item.balance_type == "payment_on_account" and _waits_for_set_off(office, due):
             continue
         cents = due.cents + before.get(reference, 0) - settled.get(reference, 0)
         if (due.carried_from or due.was_carried) and cents and reference not in drafted:
             account = due.item.member.id, parse_issuer(due.item.documents[-1])
             carried[account].append(CarriedAmount(reference, cents))
     return carried
+
+
+def _waits_for_set_off(office: Office, due: Due) -> bool:
+    """Tell whether a payment on account is for later documents, so that none may reverse it."""
+    if due.cents < 0:
+        return True
+    # Without a plant, no credit note will deduct an advance, so the next invoice collects it.
+    first_day = first_unbilled_day(office)
+    return any(
+        holding.gives and holding.last_day >= first_day
+        for person in read_people(office.folder)
+        if person.member.party.id == due.item.member.id
+        for holding in person.member.points
+    )
 
 
 def _bring_forward(document: Document, carried: Carried) -> Document:

@@ -316,13 +316,18 @@ def _list_uninvoiced(office: Office, last_day: date) -> set[str]:
 
     These are producers, and the parties of contracts if the organiser charges no fee.
     """
+    # A member who was entered after its first period was closed still gets a first document.
+    billed = {bill.member for bills in read_closed_bills(office).values() for bill in bills}
+    documents = _list_last_documents(office)
+    has_sellers = any(item.organiser for _, item in documents)  # A seller may never get one.
     return {
         person.id
         for person in read_people(office.folder)
         if any(holding.first_day <= last_day for holding in person.member.points)
+        and (person.id in billed or has_sellers)
     } - {
         member
-        for member, item in _list_last_documents(office)
+        for member, item in documents
         if (item.last_day, item.kind) == (last_day, "invoice") and not item.organiser
     }
 
@@ -365,7 +370,7 @@ def _list_dues(office: Office) -> Iterator[Due]:
             is_untouched = rest_cents == item.open_cents and not needs_confirmation
             if document and document.carried_forward and is_untouched:
                 due = due._replace(carried_from=document.last_day)
-            elif item.balance_type == "payment_on_account" and rest_cents < 0:
+            elif item.balance_type == "payment_on_account":
                 due = due._replace(carried_from=date.max)  # It waits until the member leaves.
             elif item.balance_type and item.owed_cents > 0 and is_untouched:
                 # A direct debit must be announced, which the next invoice does.

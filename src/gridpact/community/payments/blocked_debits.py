@@ -16,13 +16,14 @@ from gridpact.community.database.mandates import select_debited_mandates, select
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.mandates import reuses_reference
-from gridpact.community.payments.balances import batches_of, read_owners
+from gridpact.community.payments.balances import batches_of, payable_documents, read_owners
 from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.payments.orders import RETRIES, list_mandate_uses
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+    from datetime import date
 
     from gridpact.community.banking.attempts import Attempt
     from gridpact.community.banking.items import BankRow
@@ -46,6 +47,7 @@ class DebitForecast:
     """The state of the members' mandates, as the next SEPA file will find it."""
 
     def __init__(self, office: Office) -> None:
+        self._office = office
         self._members = {person.id: person.member for person in read_people(office.folder)}
         self._debits, owners = DebitHistory(office, batches_of(office)), read_owners(office)
         self._attempts: dict[str, list[Attempt]] = defaultdict(list)
@@ -86,7 +88,17 @@ class DebitForecast:
                         day=row.day,
                         reason=row.reason,
                     )
-                    yield Finding("mandate_ended", Level.WARNING, text)
+                    is_known = self._has_asked_for_transfer(bill.member, row.day)
+                    yield Finding("mandate_ended", Level.NOTE if is_known else Level.WARNING, text)
+
+    def _has_asked_for_transfer(self, member_id: str, since: date) -> bool:
+        return any(
+            item.kind == "invoice"
+            and item.due_cents > 0
+            and not (item.mandate or item.carried_forward)
+            for _, member, item in payable_documents(self._office)
+            if member == member_id and item.issued >= since
+        )
 
     def find_return(self, member_id: str, item: OpenItem) -> ReturnedDebit | None:
         """Return the latest return of an open amount, or the one that has ended its mandate."""

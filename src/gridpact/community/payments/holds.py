@@ -11,6 +11,7 @@ from gridpact.community.banking.business_days import SUBMISSION_WINDOW
 from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
+from gridpact.community.database.reminders import select_reminders
 from gridpact.community.office import command_line
 from gridpact.community.payments.bad_debts import describe_bad_debts
 from gridpact.community.payments.balances import (
@@ -138,6 +139,7 @@ def skip_carried(office: Office, orders: Sequence[Order]) -> tuple[list[Order], 
     carried = {due.item.reference for due in amounts if due.carried_from}
     with read_database(office.folder) as db:
         released = select_refunds(db)
+        reminded = {item.number for letter in select_reminders(db) for item in letter.items}
     for item in (order.item for order in orders if owners[order.item.reference] not in former):
         if item.is_sales_account and abs(item.open_cents) < office.settings.minimum_cents:
             carried.add(item.reference)
@@ -146,6 +148,8 @@ def skip_carried(office: Office, orders: Sequence[Order]) -> tuple[list[Order], 
     for due in amounts:
         if due.was_carried and due.cents > 0:
             carried.add(due.item.reference)
+            if due.item.documents[-1] in reminded:  # It is an ordinary open amount now.
+                continue
             text = Message(
                 "{amount} was carried forward, but no further invoice is expected. Send a "
                 "reminder, which asks for a transfer, or write the amount off.",

@@ -5,7 +5,8 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from gridpact.community.banking.items import OpenItem
+from gridpact.community.banking.items import BankRow, OpenItem
+from gridpact.community.banking.mentions import compact
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.opening_balances import (
@@ -74,6 +75,26 @@ def _list_share_items(person: Person, shares: Shares) -> Iterator[OpenItem]:
                 owed_cents=shares.totals[kind] * (1 if kind == "new" else -1),
                 balance_type="share" if kind == "new" else "repayment",
             )
+
+
+def can_book_on_account(row: BankRow) -> bool:
+    """Tell whether a row can be a payment on account. A returned debit belongs on its invoice."""
+    return row.net_cents > 0 or (row.net_cents < 0 and not row.reason)
+
+
+def suggest_accounts(office: Office, row: BankRow) -> tuple[OpenItem, ...]:
+    """Return the payments on account of the members whose IBAN a transfer has."""
+    if row.reason or not row.net_cents:
+        return ()
+    # Many tables repeat the community's own IBAN in every row.
+    text = compact(row.iban or row.text).replace(compact(office.settings.sender.iban), "")
+    return tuple(
+        make_account_item(person, row.day)
+        for person in read_people(office.folder)
+        if not (person.is_forgotten or person.member.is_own)
+        and (iban := compact(person.member.party.iban))
+        and iban in text
+    )
 
 
 def make_account_item(person: Person, day: date) -> OpenItem:

@@ -38,7 +38,7 @@ from gridpact.community.payments.ledger_balances import (
     begin_tracking,
     follow_booking,
 )
-from gridpact.community.payments.other_items import make_account_item
+from gridpact.community.payments.other_items import can_book_on_account, make_account_item
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -121,13 +121,13 @@ class Reconciliation:
         """Return what `find_reference` does, or the payments on account of a member with the name.
 
         Raises:
-            InputError: nothing has this name, or a member is named for outgoing money.
+            InputError: nothing has this name, or a member is named for a returned direct debit.
         """
         try:
             return self.find_reference(name)
         except InputError:
             people, name = read_people(self.office.folder), parse_account_reference(name) or name
-            if row.net_cents <= 0 or not list_named(people, name):
+            if not (can_book_on_account(row) and list_named(people, name)):
                 raise
         person = payer_named(people, name, name)
         item = make_account_item(person, row.day)

@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from gridpact.community.database.answers import ASKED, LEAVE, Answer, insert_answers, read_answers
+from gridpact.community.database.connection import write_database
+from gridpact.community.findings import Finding, Level
+from gridpact.community.office import command_line
+from gridpact.community.question_types import Question
 from gridpact.community.readings.series import FED_IN, TAKEN
-from gridpact.core.text.translation import Energy, Message
+from gridpact.core.text.translation import Energy, Message, join_messages, verbatim
 from gridpact.core.units import SECONDS_PER_HOUR
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+    from pathlib import Path
 
-    from gridpact.community.member_types import Member
+    from gridpact.community.member_types import Person
     from gridpact.community.readings.series import Readings
 
 BASE_LOAD_W = 50
@@ -24,10 +30,68 @@ OVERLAP_SHARE = 0.75
 A meter at the grid connection records both only when the flow reverses within an interval.
 """
 INTERVALS_MIN = 6
+_NETTED = "netted"
+"""The answer that an import gives by replacing the doubtful readings."""
 
 
-def warn_of_gross_values(readings: Readings, members: Sequence[Member]) -> Iterator[Message]:
-    """Name the members who also import in most of the intervals in which they export."""
+class Overlaps(NamedTuple):
+    """An import's findings on members who draw and feed in at the same time."""
+
+    warnings: Sequence[Message] = ()
+    changes: Sequence[Answer] = ()
+    """The questions that it raises or settles, each dated with its first day of readings."""
+
+    def save(self, folder: Path) -> None:
+        """Store the questions, since the ledger does not tell which readings came from a table."""
+        if self.changes:
+            with write_database(folder) as db:
+                insert_answers(db, self.changes)
+
+
+def find_overlaps(folder: Path, readings: Readings, people: Sequence[Person]) -> Overlaps:
+    """Warn of gross values, unless somebody has accepted them for the same metering points."""
+    answers = read_answers(folder)
+    warnings, changes = [], []
+    for person, text in _check_members(readings, people):
+        points = " ".join(sorted({holding.point for holding in person.member.holdings}))
+        asked = Answer(_name_question(person), person.id, points, ASKED, "", readings.days[0])
+        old = answers.get(asked.subject)
+        state = old.answer if old and old.value == points else ""
+        if text and state != LEAVE:
+            command = command_line("answer", folder, asked.subject, LEAVE)
+            advice = verbatim(f"For such a plant, run `{command}` after the import.")
+            warnings.append(join_messages(" ", text, advice).in_browser(text))
+            if state != ASKED:
+                changes.append(asked)
+        elif old and old.answer == ASKED and old.day in readings.days:
+            changes.append(old._replace(answer=_NETTED))
+    return Overlaps(warnings, changes)
+
+
+def ask_about_overlaps(folder: Path, people: Sequence[Person]) -> Iterator[Question]:
+    """Yield the questions that imports have raised."""
+    answers = read_answers(folder)
+    for person in people:
+        if (asked := answers.get(_name_question(person))) and asked.answer == ASKED:
+            text = Message(
+                "In the readings from {day}, {name} draws from the grid while feeding in. That is "
+                "right for a plant with its own grid connection. Otherwise name the columns "
+                "'{name} load' and '{name} PV' and import again, so that they are netted.",
+                day=asked.day,
+                name=person.member.name,
+            )
+            finding = Finding("gross_values", Level.WARNING, text)
+            yield Question(asked.subject, finding, asked.value, person.id, changes_documents=False)
+
+
+def _name_question(person: Person) -> str:
+    return f"full-feed-in:{person.id}"
+
+
+def _check_members(
+    readings: Readings, people: Sequence[Person]
+) -> Iterator[tuple[Person, Message | None]]:
+    """Yield each member with readings, and a warning if it mostly imports while it exports."""
     if readings.stated or len(readings.starts_s) < INTERVALS_MIN:
         return
     interval_s = int(readings.starts_s[1] - readings.starts_s[0])
@@ -35,14 +99,15 @@ def warn_of_gross_values(readings: Readings, members: Sequence[Member]) -> Itera
         return  # The flow reverses within most long intervals.
     threshold_wh = BASE_LOAD_W * interval_s / SECONDS_PER_HOUR
     rows = {point: row for row, point in enumerate(readings.points)}
-    for member in members:
+    for person in people:
+        member = person.member
         own = sorted({rows[holding.point] for holding in member.holdings})
         measured_wh = (readings.wh[:, own] * ~readings.unread[own]).sum(axis=1)
         overlap_wh = np.minimum(measured_wh[TAKEN], measured_wh[FED_IN])
         exporting = int((measured_wh[FED_IN] >= threshold_wh).sum())
         both = int((overlap_wh >= threshold_wh).sum())
         if both >= max(INTERVALS_MIN, OVERLAP_SHARE * exporting):
-            yield Message(
+            text = Message(
                 "{name} also draws from the grid in {both} of {exporting} intervals with feed-in; "
                 "{energy} count in both directions. That is right for a plant with its own grid "
                 "connection. If the values are one household's load and generation, name the "
@@ -52,3 +117,6 @@ def warn_of_gross_values(readings: Readings, members: Sequence[Member]) -> Itera
                 exporting=exporting,
                 energy=Energy(int(overlap_wh.sum())),
             )
+            yield person, text
+        elif own and not readings.unread[own].all(axis=1).any():
+            yield person, None

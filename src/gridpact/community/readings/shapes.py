@@ -298,7 +298,7 @@ def _is_nightly(total: DayTotal) -> bool:
 
 
 def _check_silence(name: str, days: Days, new: Days, *, is_plant: bool) -> Iterator[Finding]:
-    """Warn of each long run of days without feed-in that includes a new day.
+    """Warn of each run without feed-in that the new days make long. The status has it from then.
 
     Args:
         is_plant: whether the metering point only feeds in. Others may have no plant.
@@ -307,7 +307,8 @@ def _check_silence(name: str, days: Days, new: Days, *, is_plant: bool) -> Itera
         return
     for is_silent, group in groupby(sorted(days), lambda day: not days[day].energy_wh):
         run = [day for day in group if days[day].shape or day in new]
-        if is_silent and len(run) >= SILENT_DAYS and not new.keys().isdisjoint(run):
+        known = sum(day not in new for day in run)
+        if is_silent and known < SILENT_DAYS <= len(run):
             yield report_silence(name, run[0], run[-1])
 
 

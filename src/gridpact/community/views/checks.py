@@ -38,6 +38,7 @@ from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from gridpact.community.banking import Batch
+    from gridpact.community.banking.continuity import Discrepancy
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
@@ -50,6 +51,8 @@ MARGIN_CENTS = 2_000
 """The least difference that is worth a warning, since small amounts vary much with the weather."""
 NAMED_MAX = 10
 """The number of unusual amounts that are named; the others are counted."""
+_ON_DOCUMENTS = {"estimated_values", "marked_values"}
+"""Warnings that `close` has given and the documents state, so that paying does not repeat them."""
 _read_totals, _read_periods = cache_query(select_totals), cache_query(select_reference_periods)
 
 
@@ -109,19 +112,29 @@ def check_batches(office: Office, batches: Sequence[Batch], today: date) -> list
             for bill in select_bills(db, period, with_proofs=False).get(period, ())
             if bill.member in ids
         ]
+    corrected = _list_corrected_days(office, bills, members)
+    doubts = _check(office, members, Counter(), corrected, today)
     return [
         *check_pending_requests(office, member_ids),
         *check_new_attempts(office, batches, today),
         *check_manual_payouts(office, (item for batch in batches for item in batch.items)),
-        *_check(office, members, Counter(), _list_corrected_days(office, bills, members), today),
+        *(item for item in doubts if item.code not in _ON_DOCUMENTS),
         *note_replaced_files(office, batches),
     ]
 
 
-def check_statements(office: Office) -> list[Finding]:
-    """Report the gaps between bank statements, and books that differ from the bank's balance."""
+def check_statements(office: Office, known: Iterable[Discrepancy] = ()) -> list[Finding]:
+    """Report the gaps between bank statements, and books that differ from the bank's balance.
+
+    Args:
+        known: the discrepancies before an import, which it leaves to the status.
+    """
     findings = []
+    # A difference lasts through later statements, which only move its last day.
+    old = {(item.first_day, item.closing_cents - item.booked_cents) for item in known}
     for item in list_discrepancies(office):
+        if (item.first_day, item.closing_cents - item.booked_cents) in old:
+            continue
         opening, closing, booked, difference = (
             _to_money(office, cents)
             for cents in (

@@ -11,9 +11,11 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.question_types import Question
+from gridpact.community.readings.gross_values import ask_about_overlaps
 from gridpact.community.views.books.shares import ask_about_shares
 from gridpact.community.views.devices.questions import ask_about_devices
 from gridpact.community.views.fee_questions import ask_about_fees
+from gridpact.community.views.grid_price_questions import ask_about_grid_prices
 from gridpact.community.views.member_questions import (
     ask_about_columns,
     ask_about_plants,
@@ -48,7 +50,9 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_terms(office, [person.member for person in people]),
         *ask_about_columns(office),
         *ask_about_fees(office),
+        *ask_about_grid_prices(office),
         *ask_about_plants(office, people),
+        *ask_about_overlaps(office.folder, people),
         *ask_about_devices(office, people),
         *ask_about_totals(office, people),
         *ask_about_unknown_messages(office),
@@ -78,6 +82,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
         *ask_about_terms(office, [person.member for person in people]),
         *ask_about_columns(office),
         *ask_about_fees(office),
+        *ask_about_grid_prices(office),
         *ask_about_totals(office, people),
     )
     # A replacement has the values of its period, and `check_facts` names those that differ.

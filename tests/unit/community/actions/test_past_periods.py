@@ -384,7 +384,8 @@ def test_a_lock_covers_earlier_years_and_asks_about_their_unmatched_entries(book
     book(books.office, [path], unlock(books.folder / KEY), date(2027, 2, 3))
     raise_code(books.plan, LockYear(2026, is_locked=False))
     assert not books.plan(LockYear(2025)).findings
-    (finding,) = books.apply(LockYear(2026)).findings
+    finding, missing = books.apply(LockYear(2026)).findings
+    assert missing.code == "statement_needed"
     assert (finding.code, finding.level, finding.values) == (
         "unmatched_entries",
         "confirm",

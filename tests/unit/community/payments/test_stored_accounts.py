@@ -1,7 +1,7 @@
 """Typed entries, their allocations, the states of SEPA orders, and payments on account."""
 
 import shutil
-from datetime import datetime
+from datetime import date, datetime
 
 import pytest
 from tests.properties.account_invariants import AccountChecker
@@ -20,13 +20,18 @@ from tests.unit.community.payments.test_accounts import (
     write_off,
 )
 
+from gridpact import Community
 from gridpact.community.actions import bookings
+from gridpact.community.actions.payments import CreateBankFiles, WriteOff
+from gridpact.community.actions.reminders import Remind
+from gridpact.community.banking import BankRow
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.opening_balances import make_account_reference
 from gridpact.community.database.year_lock import save_locked_year
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items, dues, unconfirmed_refunds
 from gridpact.community.payments.batches import files_for_bank, take_back
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -178,10 +183,57 @@ def test_a_payment_on_account_can_be_moved_to_an_invoice(june):
     assert not any(due.item.balance_type for due in dues(june))
 
 
-@pytest.mark.parametrize(("cents", "target"), [(-30, "Ada Moser"), (30, "Nobody")])
-def test_only_a_members_incoming_money_is_a_payment_on_account(june, cents, target):
-    import_unmatched(june, "2026-07-10", cents)
+@pytest.mark.parametrize(("reason", "target"), [("AM04", "Ada Moser"), ("", "Nobody")])
+def test_neither_a_return_nor_a_strangers_money_is_a_payment_on_account(june, reason, target):
+    books = Reconciliation(june)
+    books.read([BankRow(date(2026, 7, 10), -30, "Advance", reason=reason)])
+    books.commit(unlock(june.folder / KEY))
     before = account_items(june)
     with pytest.raises(InputError):
         assign(june, "E1", target)
     assert account_items(june) == before
+
+
+@pytest.mark.parametrize(
+    ("member", "cents", "due_cents", "rest_cents"),
+    [(SUN, 100, 60, 0), (SUN, 500, 0, 340), (ADA, 100, 196, 0)],
+)
+def test_an_advance_lowers_credit_notes_or_is_collected(
+    folder,  # noqa: F811
+    tmp_path,
+    member,
+    cents,
+    due_cents,
+    rest_cents,
+):
+    office = Office.open(shutil.copytree(folder, tmp_path / "c"))
+    checker, reference = AccountChecker(office.folder), make_account_reference(member)
+    import_unmatched(office, "2026-06-10", -cents)
+    assign(office, "E1", member)
+    assert list_entries(office, member) == [("payment_on_account", cents, cents)]
+    close_month(office, 6)
+    (document,) = list_documents(office, member)
+    assert document.due_cents == abs(list_planned(office).get(document.reference, 0)) == due_cents
+    assert reference not in list_planned(office)
+    assert sum(due.cents for due in dues(office) if due.carried_from) == rest_cents
+    checker.check()
+    undo(office, "E1")
+    assert list_open(office, member) == [document.sign * document.total_cents]
+    checker.check()
+
+
+def test_the_rest_of_an_advance_is_due_when_the_member_has_left(june):
+    import_unmatched(june, "2026-07-10", -500)
+    assign(june, "E1", SUN)
+    close_month(june, 7)
+    community = Community(june.folder)
+
+    def list_codes():
+        return [finding.code for finding in community.plan(CreateBankFiles()).findings]
+
+    assert "debit_not_announced" in list_codes()
+    letters = community.apply(Remind()).result
+    assert [letter.cents for letter in letters if letter.member == SUN] == [180]
+    assert "debit_not_announced" not in list_codes()
+    community.apply(WriteOff([f"account-{SUN}"]))
+    assert not any(due.item.balance_type for due in dues(june))

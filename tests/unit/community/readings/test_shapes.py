@@ -119,6 +119,7 @@ def test_a_plant_is_silent_from_its_fourteenth_day_on():
     zeros = [0] * 24
     assert check(FEED_IN, [SOLAR, *[zeros] * 12], zeros) == []
     assert check(FEED_IN, [SOLAR, *[zeros] * 13], zeros) == [("silent_plant", Level.WARNING)]
+    assert check(FEED_IN, [SOLAR, *[zeros] * 14], zeros) == []  # The status has it by now.
 
 
 def test_a_wrong_shape_confirms_no_format_and_waits_in_the_inbox(tmp_path):

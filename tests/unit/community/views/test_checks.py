@@ -94,6 +94,8 @@ def test_a_gap_is_reported_everywhere_until_its_statement_comes(office):
     with clicking(office.folder) as browser:
         for path in ("closing/2026-07/preview", "payments/files", "payments/reminders"):
             assert 'data-finding="statement_gap"' in browser.get(f"/office/{path}").text
+    later = write_statement(office, "07-28", 10_300, 100)
+    assert str(gap) not in run("community", "pay", office.folder, later)
     load(office, "07-15", 11_200, -1500)
     assert check_statements(office) == []
 

@@ -73,6 +73,7 @@ def replace_setting(office, old, new):
 def test_a_tariff_without_a_price_is_asked_about_until_it_is_answered(office, channel):
     community, question = Community(office.folder), "tariff:Social & <b>"
     assert import_table(office, "Tarif", "Social & <b>") == ["member_remark"]
+    assert import_table(office, "Tarif", "Social & <b>") == []
     month(Office.open(office.folder))
     assert list_warnings(community.plan(ClosePeriod(NOVEMBER)).findings) == ["tariff_without_price"]
     community.apply(ClosePeriod(NOVEMBER))

@@ -117,6 +117,7 @@ def import_(
     from gridpact.apps.cli.office.pay_report import encode_report
     from gridpact.community.actions.payments import BookPayments
     from gridpact.community.banking.readers.mapping import ColumnQuestionError
+    from gridpact.community.payments.balances import unconfirmed_refunds
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     references, paid = _split_assignments(meant or ())
@@ -130,12 +131,13 @@ def import_(
         "columns": "\n".join(columns or ()) or None,
     }
     decisions = paid, ignored or (), duplicates or (), references
+    overpaid = unconfirmed_refunds(runner.office)
     try:
         report = runner.run(BookPayments(files, *decisions, answers)).result
     except ColumnQuestionError as error:
         raise InputError([*error.problems, *error.list_columns()]) from None
     printer = _make_printer(runner.office)
-    lines = [*printer.format_refunds(runner.office), *printer.format_report(report)]
+    lines = [*printer.format_refunds(runner.office, overpaid), *printer.format_report(report)]
     _print((encode_report(report), lines), as_json, runner)
 
 
@@ -397,17 +399,20 @@ def _report_entries(
 def _create_files(runner: Runner) -> Output:
     """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
     from gridpact.community.actions.payments import CreateBankFiles
+    from gridpact.community.office import command_line
     from gridpact.community.payments.balances import unconfirmed_refunds
 
     written, left_out = runner.run(CreateBankFiles()).result
     has_earlier = any(item.code == "file_not_booked" for item in runner.findings)
     refunds = unconfirmed_refunds(runner.office)
-    lines = [*_make_printer(runner.office).format_refunds(runner.office)]
     counts = (item.values["count"] for item in runner.findings if item.code == "unmatched_entries")
-    lines += [f"send to the bank: {path}: {summary}" for path, summary in written.items()]
+    lines = [f"send to the bank: {path}: {summary}" for path, summary in written.items()]
     if not written:
         has_open = left_out or refunds or has_earlier
         lines.append("no file was written" if has_open else "nothing to collect or to pay")
+        if refunds:
+            status = command_line("status", runner.office.folder)
+            lines.append(f"overpayments wait for your confirmation; see `{status}`")
     data: dict[str, object] = {
         "files": [{"path": str(path), "summary": summary} for path, summary in written.items()],
         "left_out": [str(problem) for problem in left_out],

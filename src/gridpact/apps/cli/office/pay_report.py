@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.bookings import BookingOutcome
 from gridpact.community.database.bank import State
+from gridpact.community.database.opening_balances import parse_account_reference
 from gridpact.community.office import Office, command_line
 from gridpact.community.payments.bad_debts import describe_late_payment
 from gridpact.community.payments.balances import unconfirmed_refunds
@@ -14,7 +15,7 @@ from gridpact.core.text.amounts import counted
 from gridpact.core.text.translation import Translator
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from gridpact.community.actions.bookings import Question, Report
@@ -52,7 +53,11 @@ class Printer:
             for row in statement.skipped:
                 if row.kind == "not_executed":
                     yield _printable(f"{row.place} was not executed: {row.text}")
-        yield from self.format_questions(report.unmatched)
+        if report.statements:
+            yield from self.format_questions(report.unmatched)
+        elif report.unmatched:  # Their import has shown them.
+            rows = counted(len(report.unmatched), "row")
+            yield f"{rows} still unmatched: {self._hint('list')} --unmatched"
         for reference in report.kept:
             yield f"{self._name(reference)} has a booked payment. If a further entry pays it too:"
             yield f"  {self._hint('assign')} ID={reference}"
@@ -68,7 +73,7 @@ class Printer:
 
     def format_questions(self, questions: Sequence[Question]) -> Iterator[str]:
         """Yield the unmatched entries with their suggestions, and the ways to decide them."""
-        for entry, candidates, batches, similar, note in questions:
+        for entry, candidates, batches, similar, note, accounts in questions:
             yield f"! {self.format_entry(entry)}"
             yield _printable(f"  {entry.row.text}")
             if note:
@@ -84,15 +89,23 @@ class Printer:
             for item in candidates:
                 amount = self.format_cents(item.open_cents)
                 yield f"  suggestion: {self._name(item.reference)}, {amount} open"
+            for item in accounts:
+                member = parse_account_reference(item.reference)
+                yield _printable(
+                    f"  suggestion: payment on account, by the IBAN of {item.member.name}:"
+                )
+                yield f"    {self._hint('assign')} {entry.label}={member}"
         if questions:
             yield f"To book an entry: {self._hint('assign')} {questions[0].entry.label}=INVOICE"
             yield f"If it pays no invoice: {self._hint('ignore')} {questions[0].entry.label}"
         if label := next((q.entry.label for q in questions if q.similar), None):
             yield f"If it repeats an earlier entry: {self._hint('duplicate')} {label}"
 
-    def format_refunds(self, office: Office) -> Iterator[str]:
-        """Yield the overpayments that wait for a confirmation."""
+    def format_refunds(self, office: Office, known: Mapping[str, int]) -> Iterator[str]:
+        """Yield the unconfirmed overpayments that exceed the `known` cents of their reference."""
         for reference, cents in unconfirmed_refunds(office).items():
+            if cents <= known.get(reference, 0):
+                continue
             text = f"! {self._name(reference)} is overpaid by {self.format_cents(cents)}."
             if remedy := describe_late_payment(office, reference):
                 yield f"{text} {remedy}"
@@ -191,6 +204,9 @@ def encode_question(question: Question) -> dict[str, object]:
         "possible_duplicate_of": question.similar.label if question.similar else None,
         "suggested_batches": [batch.id for batch in question.batches],
         "suggestions": [encode_item(item) for item in question.candidates],
+        "suggested_members": [
+            parse_account_reference(item.reference) for item in question.accounts
+        ],
     }
 
 

@@ -45,6 +45,7 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
 
 
 def _print_state(snapshot: Snapshot) -> None:
+    from gridpact.community.actions.payments import check_unmatched_entries
     from gridpact.community.demo_guard import is_demo
     from gridpact.community.mailbox.state import check_mailbox, describe_ignored, read_state
     from gridpact.community.membership.keys import holds_own_key
@@ -114,7 +115,7 @@ def _print_state(snapshot: Snapshot) -> None:
         typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     if own := [person.member.name for person in members if holds_own_key(office, person)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
-    for finding in check_statements(office):
+    for finding in (*check_statements(office), *check_unmatched_entries(office)):
         typer.echo(f"! {finding}")
     for warning in _describe_bank_files(office):
         typer.echo(f"! {warning}")

@@ -46,6 +46,12 @@ def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[A
     savings = money.sum_savings(first, last) or money.estimate_savings(
         history.sum_members, first, last
     )
+    # A member who has left can still get a document, for a correction.
+    former = {
+        person.id
+        for person in snapshot.members
+        if all(holding.last_day < first for holding in person.member.points)
+    }
     return render(
         request,
         "office/overview.html",
@@ -55,7 +61,7 @@ def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[A
         totals=totals.get(first, Totals()),
         previous=totals.get(previous, Totals()),
         saving=sum(savings.values(), Saving()),
-        saver_count=len(savings),
+        saver_count=len(savings.keys() - former),
         member_count=len(snapshot.members),
         member_rows=member_rows[:_MEMBER_ROWS],
         member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),

@@ -45,7 +45,7 @@ from gridpact.community.readings.gaps import (
     days_with_readings,
     silent_days,
 )
-from gridpact.community.readings.gross_values import warn_of_gross_values
+from gridpact.community.readings.gross_values import Overlaps, find_overlaps
 from gridpact.community.readings.import_log import hash_file, record_imported
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.meter_files import read_member_readings
@@ -232,7 +232,7 @@ def import_of(
         doubts=warnings,
         foreign=list(describe_other_communities(office, list_community_ids(formats))),
         # A message has the registers at the grid connection, and no columns that could be renamed.
-        gross_values=[] if is_partial else list(warn_of_gross_values(readings, members)),
+        overlaps=Overlaps() if is_partial else find_overlaps(office.folder, readings, people),
         differences=differing,
         tasks=tasks,
         operator_points=None if is_partial else reported,
@@ -279,7 +279,7 @@ def _plan_without_readings(contents: Mapping[Path, Content], unbilled: Unbilled)
         gaps={},
         doubts=[],
         foreign=[],
-        gross_values=[],
+        overlaps=Overlaps(),
         differences=[],
         tasks=[],
         operator_points=None,
@@ -334,6 +334,7 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
         archive_cancellation(office.folder, cancellation)
     archive_messages(office.folder, plan.formats)
     plan.unbilled.save(office.folder)
+    plan.overlaps.save(office.folder)
     if plan.differences:
         path = differences_file(office, plan)
         make_folder(path.parent)

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from gridpact.community.actions.imports.unbilled import Unbilled
     from gridpact.community.office import Task
     from gridpact.community.readings.amounts import Comparison, DayTotals
+    from gridpact.community.readings.gross_values import Overlaps
     from gridpact.community.readings.operator_points import OperatorPoints
     from gridpact.community.readings.operator_report import Difference
     from gridpact.core.text.translation import Message
@@ -54,8 +55,7 @@ class Import(NamedTuple):
     """Warnings about other skipped readings and about questionable metering points."""
     foreign: list[Message]
     """Warnings about messages that name another energy community."""
-    gross_values: list[Message]
-    """Warnings about values that may need netting. They can be right, so the inbox accepts them."""
+    overlaps: Overlaps
     differences: list[Difference]
     """Intervals in which the grid operator's allocation differs from the sharing key's."""
     tasks: list[Task]
@@ -89,6 +89,11 @@ class Import(NamedTuple):
     cancellations: list[Path]
     """The files with cancellations, among the messages or in another folder's archive."""
     unbilled: Unbilled
+
+    @property
+    def gross_values(self) -> list[Message]:
+        """Warnings about values that may need netting. The inbox accepts them."""
+        return list(self.overlaps.warnings)
 
     @property
     def left_out(self) -> list[str]:

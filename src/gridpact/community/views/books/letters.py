@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.opening_balances import parse_account_reference
 from gridpact.community.invoicing.references import is_share_reference, make_reference
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.pdf import Letter, Transfer
@@ -144,9 +145,11 @@ def compose_reminder(records: Records, reminder: Reminder, known_until: date | N
     rows: list[list[Cell]] = []
     transfers = []
     for item in reminder.items:
-        if item.number not in records.documents:  # a share or an opening balance
+        if item.number not in records.documents:  # a share, an opening balance or an advance
             is_share = is_share_reference(reference := make_reference(item.number))
             label = labels.KINDS["share" if is_share else "opening_balance"]
+            if parse_account_reference(reference):
+                label = labels.ON_ACCOUNT
             rows.append([label, "", "", Cents(item.cents)])
             transfers.append(Transfer(item.cents, reference, item.number))
             continue

@@ -81,6 +81,16 @@ _REMEDIES = {
         Message("Show readings"),
         "/office/readings",
     ),
+    "gross_values": (
+        Message("Does a plant have its own grid connection?"),
+        Message("Show readings"),
+        "/office/readings",
+    ),
+    "grid_price_partial": (
+        Message("A grid price covers only some hours"),
+        Message("Review prices"),
+        f"{_SETTINGS}/prices",
+    ),
     "total_differs": (
         Message("A total contradicts the readings"),
         Message("Show readings"),

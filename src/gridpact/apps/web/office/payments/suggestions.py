@@ -9,11 +9,11 @@ from gridpact.apps.web.office.payments.entry_rows import ListedEntry, describe_e
 from gridpact.apps.web.office.payments.listing import spell_amount
 from gridpact.community.actions.bookings import list_questions
 from gridpact.community.membership.directory import read_people
-from gridpact.community.payments.other_items import make_account_item
+from gridpact.community.payments.other_items import can_book_on_account, make_account_item
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from gridpact.community.banking import BankRow, Batch, OpenItem
     from gridpact.community.database.bank import Entry
@@ -22,12 +22,9 @@ if TYPE_CHECKING:
 ITEMS_SHOWN, ACCOUNTS_SHOWN = 15, 3
 _ID_PREFIX_MIN = 6
 """Length from which a query is compared with the beginnings of batch ids."""
-_REASONS = (
-    Message("Reference matches"),
-    Message("IBAN matches"),
-    Message("Amount matches"),
-    Message("Name is similar"),
-)
+_SAME_REFERENCE = Message("Reference matches")
+_SAME_IBAN = Message("IBAN matches")
+_REASONS = (_SAME_REFERENCE, _SAME_IBAN, Message("Amount matches"), Message("Name is similar"))
 
 
 class Suggestion(NamedTuple):
@@ -55,13 +52,31 @@ def suggest(finances: Finances, entries: Iterable[Entry]) -> list[Choices]:
     return [
         Choices(
             describe_entry(finances, entry),
-            [_explain(finances, entry.row, item) for item in candidates],
+            _list_suggestions(finances, entry.row, candidates, accounts),
             batches,
             describe_entry(finances, similar) if similar else None,
             note,
         )
-        for entry, candidates, batches, similar, note in questions
+        for entry, candidates, batches, similar, note, accounts in questions
     ]
+
+
+def _list_suggestions(
+    finances: Finances, row: BankRow, candidates: Sequence[OpenItem], accounts: Sequence[OpenItem]
+) -> list[Suggestion]:
+    """Put the payer's account after its invoices, but before those that only look similar."""
+    items = finances.books.matcher.items
+    effect = Message("The amount is set off against the member's open and coming documents.")
+    suggestions = [_explain(finances, row, item) for item in candidates]
+    suggestions += (
+        Suggestion(item, [_SAME_IBAN], effect)
+        for account in accounts
+        if (item := items.get(account.reference, account)) not in candidates
+    )
+    return sorted(
+        suggestions,
+        key=lambda item: not (_SAME_REFERENCE in item.reasons or _SAME_IBAN in item.reasons),
+    )
 
 
 def search_items(finances: Finances, row: BankRow, query: str) -> tuple[list[OpenItem], int]:
@@ -103,7 +118,7 @@ def _search_batches(finances: Finances, query: str) -> list[OpenItem]:
 
 def _search_accounts(finances: Finances, row: BankRow, words: list[str]) -> Iterator[OpenItem]:
     """Yield the payments on account of the members who match a query, or else the payer."""
-    for person in read_people(finances.office.folder) if row.net_cents > 0 else ():
+    for person in read_people(finances.office.folder) if can_book_on_account(row) else ():
         party = person.member.party
         text = f"{party.name} {party.street}".casefold()
         is_payer = party.name.casefold() in row.text.casefold() or "" != row.iban == party.iban
