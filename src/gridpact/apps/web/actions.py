@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from litestar.response import Redirect
 
 from gridpact.apps.web.data.jobs import Job, JobResult, Work
+from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import SESSION, SUBMISSION, WebRequest, get_context
 from gridpact.apps.web.submissions import name_author
 from gridpact.community.actions import execution
@@ -104,6 +105,13 @@ def start(
         back,
         lambda progress: present(perform(request, action, seen, progress)),
     )
+
+
+def finish(request: WebRequest, title: Message, back: str, result: JobResult) -> Redirect:
+    """Confirm a finished action. Findings get a page, because a toast is easy to miss."""
+    if result.findings:
+        return start_job(request, title, back, lambda _: result)
+    return redirect(request, back, result.summary, result.undo)
 
 
 def start_job(request: WebRequest, title: Message, back: str, work: Work) -> Redirect:

@@ -320,6 +320,9 @@ class MarkDelivered(DirectAction[int]):
     def apply(self, session: Session, preview: None) -> ActionOutcome[int]:
         """Record the delivery, and return the number of documents."""
         letters = by_hand(session.office, letters_of(session.office, self.period))
+        folder = session.office.folder / DOCUMENTS / self.period
+        paths = (folder / f"{item.number}.pdf" for letter in letters for item in letter.documents)
+        require_copied(session.office.folder, (path for path in paths if path.is_file()))
         hand_over(session.office, self.period, letters, session.now)
         count = sum(len(letter.documents) for letter in letters)
         summary = Message(

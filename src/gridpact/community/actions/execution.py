@@ -160,8 +160,9 @@ def require_confirmed_digest(
 
 
 def require_no_warnings(plan: Plan[Preview], where: str) -> None:
-    """Raise InputError if a plan has findings other than notes."""
-    if codes := dict.fromkeys(item.code for item in plan.findings if item.level != Level.NOTE):
+    """Raise InputError if a plan has findings other than notes and advisory ones."""
+    warnings = (item.code for item in plan.findings if item.level != Level.NOTE)
+    if codes := dict.fromkeys(code for code in warnings if code not in plan.advisory_codes):
         text = Message("Nothing was changed, because of warnings: {codes}.", codes=", ".join(codes))
         raise build_stop("strict", [Problem(where, text)])
 

@@ -43,7 +43,7 @@ from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.change_requests import check_reverted_requests
-from gridpact.community.views.erasure import describe_erasures
+from gridpact.community.views.erasure import check_erasure, describe_erasures
 from gridpact.community.views.member_questions import ask_about_column, ask_about_terms
 from gridpact.community.views.office_copy import list_unerased_folders
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
@@ -239,7 +239,9 @@ class EraseMember(Action[Person, Erasure]):
     def plan(self, office: Office, today: date) -> Plan[Person]:
         """Find the member."""
         person = find_person(read_people(office.folder), self.member)
-        return Plan(person, member=person.id)
+        findings = list(check_erasure(office, person, today))
+        codes = [finding.code for finding in findings]
+        return Plan(person, findings, member=person.id, advisory_codes=codes)
 
     def apply(self, session: Session, preview: Person) -> ActionOutcome[Erasure]:
         """Erase the member."""

@@ -54,22 +54,11 @@ class ReleaseFiles(Action[list[Path], int]):
 
     def plan(self, office: Office, today: date) -> Plan[list[Path]]:
         """List the files that are held back, unless the partners have removed this office."""
-        paths, findings = list_held_back(office.folder), []
-        if paths and read_partner_status(office.folder) is None:
-            warning = Message(
-                "If this computer is lost before the next copy, the restored office will not know "
-                "these files, and could use a number or debit a member twice."
-            )
-            findings.append(Finding("double_debit_risk", Level.CONFIRM, warning))
-        elif paths:
+        paths = list_held_back(office.folder)
+        if paths and read_partner_status(office.folder) is not None:
             detect_removal(office.folder)
             require_current_office(office.folder)
-            warning = Message(
-                "Members can be debited twice if a partner has taken over the office, or does so "
-                "later. This folder may not know of a takeover, so ask the partners before you "
-                "upload or send a released file."
-            )
-            findings.append(Finding("double_debit_risk", Level.CONFIRM, warning))
+        findings = check_release(office.folder) if paths else []
         return Plan(paths, findings, digest=hash_files(paths), needs_key=False)
 
     def apply(self, session: Session, preview: list[Path]) -> ActionOutcome[int]:
@@ -88,6 +77,29 @@ class ReleaseFiles(Action[list[Path], int]):
             count=len(preview),
         )
         return ActionOutcome(len(preview), summary, is_idle=not preview)
+
+
+def check_release(folder: Path) -> list[Finding]:
+    """Name the risk of releasing files, without contacting anybody."""
+    if (status := read_status(folder)) is None:
+        return []
+    if not status.target:
+        warning = Message(
+            "Members can be debited twice if a partner has taken over the office, or does so "
+            "later. This folder may not know of a takeover, so ask the partners before you "
+            "upload or send a released file."
+        )
+    elif status.state == "diverged":
+        warning = Message(
+            "If the community continues in another folder, a released file can use a number or "
+            "debit a member twice."
+        )
+    else:
+        warning = Message(
+            "If this computer is lost before the next copy, the restored office will not know "
+            "these files, and could use a number or debit a member twice."
+        )
+    return [Finding("double_debit_risk", Level.CONFIRM, warning)]
 
 
 def hash_files(paths: list[Path]) -> str:

@@ -33,6 +33,7 @@ from gridpact.community.payments.batches import (
     files_for_bank,
     prepare,
     require_issued_items,
+    require_withdrawable,
     take_back,
 )
 from gridpact.community.payments.cash import (
@@ -50,6 +51,7 @@ from gridpact.community.payments.write_offs import list_write_offs, sum_by_membe
 from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.checks import check_batches, check_statements
+from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.office_copy import is_copy_required, require_latest_records
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -188,11 +190,26 @@ class RecordCashPayment(Action[list[OpenItem], Entry]):
         if self.day > today:
             raise InputError([Problem("day", Message("Enter a date up to {day}.", day=today))])
         plan = _plan_items(office, [self.invoice])
-        if not has_limit(office):
-            return plan
-        books = Reconciliation(office)
-        add_cash_payment(books, self.invoice, self.cents, self.day, self.text)
-        return replace(plan, findings=check_balances(office, books.entries))
+        findings = self._check_repetition(office, plan.preview[0].reference)
+        if has_limit(office):
+            books = Reconciliation(office)
+            add_cash_payment(books, self.invoice, self.cents, self.day, self.text)
+            findings += check_balances(office, books.entries)
+        return replace(plan, findings=findings, advisory_codes=["cash_repeated"])
+
+    def _check_repetition(self, office: Office, reference: str) -> list[Finding]:
+        texts = (
+            Message(
+                "Entry {entry} has the same day, amount and text. Continue only if this is a "
+                "second payment.",
+                entry=entry.label,
+            )
+            for entry in entries_of(office).values()
+            if entry.is_cash and reference in dict(entry.payment.parts)
+            if (entry.row.day, entry.row.text) == (self.day, self.text)
+            if abs(entry.row.cents) == self.cents
+        )
+        return list_findings("cash_repeated", Level.CONFIRM, texts)
 
     def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[Entry]:
         """Book the payment."""
@@ -306,12 +323,16 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         require_matched_entries(office)
         files = files_for_bank(office, datetime.combine(today, time()))
         require_issued_items(office, files)
+        doubts = list(check_bank_records(office, today)) if files.batches else []
         findings = [
             *list_left_out(files.left_out),
             *check_unmatched_entries(office),
             *check_batches(office, files.batches, today),
+            *doubts,
         ]
-        return Plan(files, findings, compute_digest(files.batches), needs_key=False)
+        digest = compute_digest(files.batches)
+        codes = [finding.code for finding in doubts]
+        return Plan(files, findings, digest, needs_key=False, advisory_codes=codes)
 
     def apply(self, session: Session, preview: SepaFiles) -> ActionOutcome[BankFiles]:
         """Write the files."""
@@ -367,13 +388,22 @@ class Withdrawal(NamedTuple):
 
 
 @dataclass(frozen=True)
-class WithdrawBankFile(DirectAction[Withdrawal]):
+class WithdrawBankFile(Action[None, Withdrawal]):
     """Withdraw a SEPA file that the bank did not execute, so that its payments are made again."""
 
     file: str
     name = "withdraw-file"
-    needs_key = False
     title = Message("Withdrawing a bank file")
+
+    def plan(self, office: Office, today: date) -> Plan[None]:
+        """Find the file, and ask whether the bank really lacks it."""
+        require_withdrawable(office, self.file)
+        text = Message(
+            "If the bank has the file, or rejected it as a duplicate, its payments would be made "
+            "twice. Import the statement instead."
+        )
+        finding = Finding("file_maybe_sent", Level.CONFIRM, text)
+        return Plan(None, [finding], needs_key=False, advisory_codes=[finding.code])
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[Withdrawal]:
         """Withdraw the file."""

@@ -141,8 +141,15 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
     Raises:
         InputError: there is no such file, or the bank has booked some of it.
     """
-    batches = batches_of(office)
-    withdrawn = find_batches(file, batches)
+    withdrawn = require_withdrawable(office, file)
+    with write_database(office.folder) as db:
+        set_batch_state(db, withdrawn, "withdrawn")
+    return _summarize(office, withdrawn, "payment"), list(find_outdated(office, withdrawn))
+
+
+def require_withdrawable(office: Office, file: str) -> list[Batch]:
+    """Return the batches of a file; raises like `take_back`."""
+    withdrawn = find_batches(file, batches_of(office))
     if not withdrawn:
         text = Message(
             "No file for the bank has this name, or it was taken back already. "
@@ -168,9 +175,7 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
         ).in_browser(Message("If it left out a single payment, open that under Open amounts."))
         has_rest = len(booked) < sum(len(batch.items) for batch in withdrawn)
         raise InputError([Problem(file, part) for part in ((text, remedy) if has_rest else [text])])
-    with write_database(office.folder) as db:
-        set_batch_state(db, withdrawn, "withdrawn")
-    return _summarize(office, withdrawn, "payment"), list(find_outdated(office, withdrawn))
+    return withdrawn
 
 
 def list_restored_files(office: Office) -> set[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date, timedelta
 
+from gridpact.community.findings import Finding, Level
 from gridpact.community.member_types import Person
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
@@ -18,7 +19,7 @@ from gridpact.community.readings.staleness import find_stale_days
 from gridpact.community.views.allowances import list_allowance_obstacles
 from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.core.model import Phase, SlotState
-from gridpact.core.text.translation import Message, Money
+from gridpact.core.text.translation import DayRange, Message, Money
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.goods import GOODS_DAY, goods_day_key
 from gridpact.ledger.days.trading import traded_key
@@ -90,6 +91,24 @@ def list_days_to_end(office: Office, person: Person, today: date | None) -> list
         days += list_old_days(office, today)
     last_day = max(_list_member_days(office, person), default=date.min)
     return [day for day in days if day <= last_day]
+
+
+def check_erasure(office: Office, person: Person, today: date) -> Iterator[Finding]:
+    """Yield the consequences that a person confirms before an erasure that is possible."""
+    if person.is_forgotten or any(list_obstacles(office, person, today)):
+        return
+    text = Message(
+        "An erasure cannot be undone, and the member can still dispute recent direct debits. "
+        "Export the data first if you may need the proof of the mandate, or if the member has "
+        "asked for a copy."
+    )
+    yield Finding("erasure_final", Level.CONFIRM, text)
+    if days := list_days_to_end(office, person, today):
+        text = Message(
+            "Afterwards, nobody's readings of these days can be corrected: {days}.",
+            days=DayRange(days[0], days[-1]),
+        )
+        yield Finding("erasure_ends_days", Level.CONFIRM, text)
 
 
 def list_obstacles(office: Office, person: Person, today: date | None = None) -> Iterator[Message]:

@@ -100,16 +100,18 @@ class Runner:
             require_no_warnings(plan, "--strict")
 
     def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> ActionOutcome[Result]:
-        """Apply a plan whose findings have been shown, after asking if they need that."""
+        """Apply a plan after asking, if its findings need that."""
         from gridpact.community.actions import execution
 
+        questions = [finding for finding in plan.findings if finding.level == "confirm"]
+        # No command may ask about a warning that it has not shown.
+        self.report([finding for finding in questions if finding not in self.findings])
         self.check_strict(plan)
         # A script cannot answer, so it only gets the warnings, unless files are held back.
         can_ask = sys.stdin.isatty() and sys.stderr.isatty() and not self._quiet
         if not can_ask:
             execution.require_released(action, self.office.folder, plan.findings)
-        must_ask = any(finding.level == "confirm" for finding in plan.findings)
-        if can_ask and must_ask and not typer.confirm("Continue despite the warnings?", err=True):
+        if can_ask and questions and not typer.confirm("Continue despite the warnings?", err=True):
             raise InputError([Problem(self._name, "cancelled; nothing was written")])
         if plan.needs_key:
             _ = self.session.key

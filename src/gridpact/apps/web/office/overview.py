@@ -12,7 +12,7 @@ from gridpact.apps.web.office.members.listing import list_tabs
 from gridpact.apps.web.office.members.rows import list_rows
 from gridpact.apps.web.office.readings.calendar import build_month
 from gridpact.apps.web.office.reports.money import list_months, plot_money, summarize_bank_account
-from gridpact.apps.web.office.task_board import TaskBoard
+from gridpact.apps.web.office.tasks import list_open_tasks
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.views.books.cash_flow import shift_month
@@ -21,14 +21,12 @@ from gridpact.community.views.open_amounts import list_debts
 from gridpact.community.views.summary.types import Saving
 
 _MEMBER_ROWS = 7
-_URGENCY = {"bad": 0, "ok": 1, "wait": 2}
 
 
 @get("/", sync_to_thread=True)
 def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[Any]:
     """Show the overview for a month, by default the last one that has ended."""
     context = get_context(request)
-    board: TaskBoard = request.app.state.task_board
     snapshot, today, history = context.community.read(), context.today, context.folder.history
     months = _list_months(history.find_span(), today)
     ended = [first for first in months if first < today.replace(day=1)]
@@ -37,9 +35,6 @@ def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[A
     previous, last = shift_month(first, -1), shift_month(first, 1) - timedelta(1)
     totals = sum_by_month(history.sum_days(previous, last))
     finances = get_finances(request)
-    # The days that a demo has yet to enter would be listed as gaps.
-    is_ready = not context.site.is_preparing()
-    sections = list(board.list_tasks(context.site.now_s()).values()) if is_ready else []
     shown_months = (first, last + timedelta(1)) if last < today else (previous, first)
     member_rows = list_rows(context, first, last)
     money = snapshot.money
@@ -66,9 +61,7 @@ def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[A
         member_rows=member_rows[:_MEMBER_ROWS],
         member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),
         debts=list_debts(amount.due for amount in finances.open_amounts),
-        tasks=sorted(
-            (task for tasks in sections for task in tasks), key=lambda task: _URGENCY[task.tone]
-        ),
+        tasks=list_open_tasks(request),
         calendars=[build_month(snapshot, day, today) for day in shown_months],
         money_plot=plot_money(
             list_months(finances, today), context.translator, context.site.currency

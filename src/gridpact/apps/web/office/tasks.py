@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
+from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.core.text.translation import Message
+
+_URGENCY = {"bad": 0, "ok": 1, "wait": 2}
 
 
 class Task(NamedTuple):
@@ -22,3 +25,15 @@ class Task(NamedTuple):
     """Whether the work is ready to do, needs attention, or is overdue."""
     answer: Mapping[str, str] | None = None
     """For a question that can be left as it is, the fields of the form that does so."""
+    code: str = ""
+    """For a question, the code of its finding."""
+
+
+def list_open_tasks(request: WebRequest) -> list[Task]:
+    """Return the tasks of all sections, the most urgent first."""
+    site = get_context(request).site
+    if site.is_preparing():  # The days that a demo has yet to enter would be listed as gaps.
+        return []
+    sections = request.app.state.task_board.list_tasks(site.now_s())
+    tasks = (task for section in sections.values() for task in section)
+    return sorted(tasks, key=lambda task: _URGENCY[task.tone])

@@ -33,6 +33,7 @@ from gridpact.community.views.bank_files import check_files
 from gridpact.community.views.monthly_run import BANK_CODES, check_balance, check_bank_records
 from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.periods import State
+from gridpact.community.views.questions import check_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -51,6 +52,8 @@ class Proposal(NamedTuple):
     closing: Plan[list[ClosedBill]]
     earlier: list[BatchItem]
     """Payments of earlier periods that are due, and so go into the same SEPA files."""
+    questions: list[Finding]
+    """The open questions whose answers can change the documents."""
 
     @property
     def documents(self) -> list[Document]:
@@ -86,6 +89,7 @@ class ApproveRun(Action[Proposal, Report]):
         # Without SEPA files the mark of a restore stays for ever, so one approval settles it.
         is_checked = any(run.follows_restore for run in read_runs(office.folder).values())
         bank = check_bank_records(office, today)
+        questions = check_questions(office, self.period)
         findings = [
             *closing.findings,
             *check_balance(office, self.period, closing.preview),
@@ -93,9 +97,10 @@ class ApproveRun(Action[Proposal, Report]):
             *check_unmatched_entries(office),
             *_describe_earlier(office, earlier),
             *check_manual_payouts(office, earlier),
+            *_ask_for_answers(questions),
         ]
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
-        return Plan(Proposal(closing, earlier), findings, digest)
+        return Plan(Proposal(closing, earlier, questions), findings, digest)
 
     def apply(self, session: Session, preview: Proposal) -> ActionOutcome[Report]:
         """Store the approval, and take its steps."""
@@ -219,6 +224,16 @@ def _list_due_payments(office: Office, today: date) -> list[BatchItem]:
     except InputError:  # The step that writes the files reports the community's wrong bank data.
         return []
     return [item for batch in batches for item in batch.items]
+
+
+def _ask_for_answers(questions: list[Finding]) -> list[Finding]:
+    count = sum(finding.level is not Level.NOTE for finding in questions)
+    text = Message(
+        "{count} open question can change these documents. Answer it before they are sent.",
+        "{count} open questions can change these documents. Answer them before they are sent.",
+        count=count,
+    )
+    return [Finding("question_open", Level.CONFIRM, text)] if count else []
 
 
 def _describe_earlier(office: Office, items: list[BatchItem]) -> list[Finding]:

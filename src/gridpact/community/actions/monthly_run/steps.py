@@ -25,7 +25,6 @@ from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.community.periods.run_log import Run, Step, save_run
 from gridpact.community.restore import is_restored
 from gridpact.community.targets.local_state import read_choice
-from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.office_copy import UNCONFIRMED, check_target
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message
@@ -162,7 +161,6 @@ def _write_files(session: Session, run: Run) -> _Result:
     if not office.settings.writes_bank_files:  # The findings list the payments to make by hand.
         return not plan.preview.left_out, findings
     if plan.preview.batches:
-        findings += check_bank_records(office, session.today)
         approved = _list_approved_references(office, run)
         items = (item for batch in plan.preview.batches for item in batch.items)
         if any(item.reference not in approved for item in items):

@@ -8,7 +8,7 @@ from litestar import Response, get, post
 from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import perform, start, start_job
+from gridpact.apps.web.actions import finish, perform, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.billing.correction_summary import summarize_correction
@@ -156,10 +156,8 @@ def add_row(request: WebRequest) -> Response[Any]:
             fields = {name: name for name in ("member", "amount", "text")}
             form.add_problems(error, fields | {"period": "row_period"})
         else:
-            if findings:  # A warning about money needs a page, because a toast is easy to miss.
-                result = JobResult(outcome.summary, findings=findings)
-                return start_job(request, action.title, CORRECTIONS, lambda _: result)
-            return redirect(request, CORRECTIONS, outcome.summary)
+            result = JobResult(outcome.summary, findings=findings)
+            return finish(request, action.title, CORRECTIONS, result)
     return _render_page(request, row=form)
 
 

@@ -9,8 +9,8 @@ from litestar import post
 from litestar.response import Redirect
 
 from gridpact.apps.web.actions import perform
+from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.forms import get_form
-from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest
@@ -140,7 +140,7 @@ def leave_question(request: WebRequest) -> Redirect:
     values = get_form(request).values
     action = LeaveAsItIs(values.get("question", ""))
     perform(request, action, values.get("seen") or "none")
-    back = PATH if values.get("back") == PATH else "/office"
+    back = own_path(values.get("back") or "/office")
     return redirect(request, back, Message("Answered. The question returns only after a change."))
 
 
@@ -148,7 +148,9 @@ def _build_task(question: Question) -> Task:
     finding = question.finding
     if finding.code in _CORRECTIONS:
         title, action = _CORRECTIONS[finding.code], Message("Answer")
-        return Task(title, finding.message, action, "/office/corrections", "help")
+        return Task(
+            title, finding.message, action, "/office/corrections", "help", code=finding.code
+        )
     title, action, path = _REMEDIES[finding.code]
     if finding.code == "tariff_without_price":
         path += f"?{urlencode({'tariff': finding.values['tariff']})}"
@@ -157,4 +159,4 @@ def _build_task(question: Question) -> Task:
     elif question.member and path != "/office/readings":
         action, path = Message("Enter details"), f"/office/members/{question.member}/edit"
     answer = {"question": question.id, "seen": hash_question(question)}
-    return Task(title, finding.message, action, path, "help", answer=answer)
+    return Task(title, finding.message, action, path, "help", answer=answer, code=finding.code)

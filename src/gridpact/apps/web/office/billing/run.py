@@ -17,6 +17,7 @@ from gridpact.apps.web.office.billing import run_state
 from gridpact.apps.web.office.billing.amounts import build_rows, sum_documents
 from gridpact.apps.web.office.billing.periods import PATH, locate_run
 from gridpact.apps.web.office.payments.statements import book_or_preview
+from gridpact.apps.web.office.tasks import list_open_tasks
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.backups.schedule import read_schedule
@@ -147,6 +148,7 @@ def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
             status=status,
             totals=sum_documents(period.documents),
             is_issuing=is_issuing,
+            tasks=list_open_tasks(request),
             steps=run_state.describe_steps(snapshot, get_finances(request), period, run, missed)
             if is_complete
             else None,
@@ -162,11 +164,18 @@ def _render(request: WebRequest, name: str, form: Form) -> Response[str]:
             for item in error.problems
         ]
     documents = plan.preview.documents if plan else []
+    tasks = list_open_tasks(request)
+    asked = {str(finding) for finding in plan.preview.questions} if plan else set()
+    questions = [task for task in tasks if str(task.detail) in asked]
+    shown = {str(task.detail) for task in questions}
     return render(
         request,
         "office/billing/run_approval.html",
         status=status,
         plan=plan,
+        questions=questions,
+        tasks=[task for task in tasks if task not in questions],
+        findings=[item for item in plan.findings if str(item) not in shown] if plan else [],
         problems=problems,
         rows=build_rows(documents),
         totals=sum_documents(documents),

@@ -19,7 +19,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.erasure import Erasure
 from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.types import ActionOutcome
-from gridpact.community.views.erasure import list_days_to_end, list_obstacles
+from gridpact.community.views.erasure import list_obstacles
 from gridpact.community.views.member_export import export_member
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.seats import get_seats
@@ -66,7 +66,7 @@ def _render_erasure(request: WebRequest, member_id: str, form: Form) -> Response
         person=person,
         form=form,
         obstacles=list(list_obstacles(office, person, today)),
-        ending_days=list_days_to_end(office, person, today),
+        plan=EraseMember(member_id).plan(office, today),
         validators=get_seats(office.genesis, office.view).list_connected(),
         years=office.settings.general_profile.retention_years,
     )

@@ -10,6 +10,7 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.actions import perform
+from gridpact.apps.web.confirmation import ask_about_warnings
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.payments import amount_links
 from gridpact.apps.web.office.payments.amount_links import PATH
@@ -28,7 +29,7 @@ from gridpact.community.actions.payments import (
 from gridpact.community.payments.bad_debts import describe_late_payment
 from gridpact.community.payments.write_offs import describe_unpaid_share
 from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 _FILTERS: dict[str, tuple[Message, Callable[[OpenAmount], bool]]] = {
@@ -73,10 +74,12 @@ def record_cash(request: WebRequest, reference: FromPath[str]) -> Response[Any]:
     context, form = get_context(request), get_form(request)
     cents, day = read_cents(form, "amount"), read_past_day(form, "day", context.today)
     action = RecordCashPayment(reference, cents, day, form.read_text("text"))
-    _reject_repetition(request, form, action)
+    seen = form.values.get("preview") or "none"
     if form.is_valid:
         try:
-            outcome = perform(request, action, form.values.get("preview") or "none")
+            if question := ask_about_warnings(request, action, PATH, seen):
+                return question
+            outcome = perform(request, action, seen)
         except InputError as error:
             form.add_problems(error, {"amount": "amount"})
         else:
@@ -104,22 +107,6 @@ def confirm_refund(request: WebRequest, reference: FromPath[str]) -> Response[An
         member=item.member.name,
     )
     return redirect(request, PATH, message)
-
-
-def _reject_repetition(request: WebRequest, form: Form, cash: RecordCashPayment) -> None:
-    """Reject a payment that is booked, since Back loads a new form with the typed values."""
-    finances = get_finances(request)
-    item = finances.books.matcher.items.get(cash.invoice)
-    if item is None or form.values.get("preview") != compute_item_digest(item):
-        return  # The form is from before the booking, which the action itself notices.
-    for entry in finances.entries.values():
-        row, is_own = entry.row, entry.is_cash and cash.invoice in dict(entry.payment.parts)
-        if is_own and (row.day, abs(row.cents), row.text) == (cash.day, cash.cents, cash.text):
-            text = Message(
-                "This entry has the same day, amount and text. "
-                "To record a second one, give it another text."
-            )
-            form.add_problems(InputError([Problem(entry.label, text)]))
 
 
 def _list_texts(amount: OpenAmount) -> tuple[str, ...]:

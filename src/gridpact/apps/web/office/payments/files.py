@@ -34,8 +34,8 @@ from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.bank_files import FILE_RESTORED, check_files
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.finances import Finances
-from gridpact.community.views.monthly_run import is_backup
-from gridpact.community.views.office_copy import require_copied
+from gridpact.community.views.monthly_run import check_bank_records, is_backup
+from gridpact.community.views.office_copy import list_held_back, require_copied
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -61,6 +61,8 @@ class BankFile(NamedTuple):
     """The reasons for which it must not simply be uploaded."""
     is_available: bool
     """Whether it exists and may be downloaded, which an unconfirmed restore rules out."""
+    is_held: bool
+    """Whether it waits for the copy, and so is not available either."""
 
     @property
     def is_outdated(self) -> bool:
@@ -130,7 +132,10 @@ def show_files(request: WebRequest) -> Response[str]:
         left_out=[problem for problem in left_out if problem.code != UNKNOWN_REASON],
         questions=list_left_out(problem for problem in left_out if problem.code == UNKNOWN_REASON),
         unmatched=check_unmatched_entries(finances.office),
-        findings=check_batches(finances.office, batches, finances.today),
+        findings=[
+            *check_batches(finances.office, batches, finances.today),
+            *(check_bank_records(finances.office, finances.today) if batches else ()),
+        ],
     )
 
 
@@ -159,10 +164,12 @@ def confirm_withdrawal(
     request: WebRequest, name: FromPath[str], back: FromQuery[str] = ""
 ) -> Response[str]:
     """Ask whether the bank has really not executed a file."""
-    for file in list_files(get_finances(request)):
+    finances = get_finances(request)
+    for file in list_files(finances):
         if file.name == name and file.batches:
             back = own_path(back or FILES)
-            return render(request, "office/payments/withdraw.html", file=file, back=back)
+            plan = WithdrawBankFile(name).plan(finances.office, finances.today)
+            return render(request, "office/payments/withdraw.html", file=file, plan=plan, back=back)
     raise NotFoundException
 
 
@@ -186,10 +193,12 @@ def withdraw_file(request: WebRequest, name: FromPath[str]) -> Response[Any]:
 def list_files(finances: Finances) -> list[BankFile]:
     """Return the files, the latest first."""
     batches = batches_of(finances.office)
-    stored = {path.name for path in list_bank_files(finances.office.folder / FOLDER)}
+    paths = list_bank_files(finances.office.folder / FOLDER)
+    stored = {path.name for path in paths}
+    held = {path.name for path in list_held_back(finances.office.folder, paths)}
     unbooked = {(a.due.item.reference, a.due.sent, a.due.file) for a in finances.open_amounts}
     findings, unexecuted = check_files(finances.office), count_unexecuted(finances.office)
-    available = () if is_backup(finances.office.folder) else stored
+    available = () if is_backup(finances.office.folder) else stored - held
     files = []
     for name in sorted(stored | {batch.file for batch in batches if batch.file}, reverse=True):
         own = find_batches(name, batches)
@@ -198,6 +207,6 @@ def list_files(finances: Finances) -> list[BankFile]:
             for batch in own
             for item in batch.items
         )
-        state = unexecuted[name], findings.get(name, []), name in available
+        state = unexecuted[name], findings.get(name, []), name in available, name in held
         files.append(BankFile(name, own, name in stored, count, *state))
     return files

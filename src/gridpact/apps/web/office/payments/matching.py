@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING, Any
 from litestar import Response, get, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform
+from gridpact.apps.web.actions import finish, perform
+from gridpact.apps.web.confirmation import ask_about_warnings
+from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entries import render_entry
@@ -58,7 +60,10 @@ def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
         if not target:
             raise InputError([Problem("", Message("Select at least one invoice."))])
         # The command would move a booked entry, but this form was shown for an unmatched one.
-        perform(request, BookPayments(**_sort_decisions({label: target}), only_unmatched=True))
+        action = BookPayments(**_sort_decisions({label: target}), only_unmatched=True)
+        if question := ask_about_warnings(request, action, UNMATCHED):
+            return question
+        outcome = perform(request, action)
     except InputError as error:
         form.add_problems(error)
         return render_entry(request, label, form)
@@ -66,7 +71,8 @@ def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     if target == DUPLICATE:
         message = Message("Entry {entry} was marked as a duplicate.", entry=label)
     path = UNMATCHED if get_finances(request).unmatched else PATH
-    return redirect(request, path, message, f"{PATH}/entries/{label}/undo")
+    result = JobResult(message, undo=f"{PATH}/entries/{label}/undo", findings=outcome.findings)
+    return finish(request, action.title, path, result)
 
 
 @post("/payments/statements/{key:str}", sync_to_thread=True)

@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-from litestar import post
+from typing import Any
+
+from litestar import Response, post
 from litestar.params import FromPath
-from litestar.response import Redirect
 
 from gridpact.apps.web.actions import start
+from gridpact.apps.web.confirmation import ask_about_warnings
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.community.actions.past_periods import LockYear
 
 
 @post("/reports/{year:int}/lock", sync_to_thread=True)
-def lock_year(request: WebRequest, year: FromPath[int]) -> Redirect:
+def lock_year(request: WebRequest, year: FromPath[int]) -> Response[Any]:
     """Lock a year."""
-    return start(request, LockYear(year), f"/office/reports?year={year}")
+    return _start(request, LockYear(year))
 
 
 @post("/reports/{year:int}/unlock", sync_to_thread=True)
-def unlock_year(request: WebRequest, year: FromPath[int]) -> Redirect:
+def unlock_year(request: WebRequest, year: FromPath[int]) -> Response[Any]:
     """Unlock a year."""
-    return start(request, LockYear(year, is_locked=False), f"/office/reports?year={year}")
+    return _start(request, LockYear(year, is_locked=False))
+
+
+def _start(request: WebRequest, action: LockYear) -> Response[Any]:
+    back = f"/office/reports?year={action.year}"
+    return ask_about_warnings(request, action, back) or start(request, action, back)

@@ -7,8 +7,9 @@ from datetime import datetime, tzinfo
 from pathlib import Path
 from typing import NamedTuple
 
-from gridpact.community.actions.office_copy import hash_files
+from gridpact.community.actions.office_copy import check_release, hash_files
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.findings import Finding
 from gridpact.community.restore import read_restore
 from gridpact.community.targets.local_state import read_failure
 from gridpact.community.views import office_copy
@@ -35,6 +36,7 @@ class Copies(NamedTuple):
     target: Copy | None
     held_files: list[str]
     held_digest: str
+    release_findings: list[Finding]
     holds_exports: bool
     damaged: list[str]
     may_be_intended: bool
@@ -83,6 +85,7 @@ def read_copies(folder: Path, zone: tzinfo) -> Copies:
         # A damaged file is held back too, but needs a repair rather than a release.
         held_files=[path.name for path in held] if has_intact_files else [],
         held_digest=hash_files(held),
+        release_findings=check_release(folder),
         # An export copies the latest changes itself, so it waits only if that cannot succeed.
         holds_exports=office_copy.holds_back_exports(folder)
         and is_holding_back(folder, statuses[0]),
