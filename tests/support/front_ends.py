@@ -83,7 +83,8 @@ class Pages(Program):
         return self._read(send_files(self.client, path, file))
 
     def post(self, path, **values):
-        return self._read(self.client.post(path, data=values))
+        page = self._read(self.client.post(path, data=values))
+        return self.submit(page, path) if 'name="accepted-warnings"' in page.text else page
 
     def submit(self, page, path, **changes):
         """Submit the last form of a page that posts to a path, with the values that it shows."""

@@ -335,8 +335,8 @@ def collect_payments(user):
     name = batches_of(Office.open(folder))[-1].file
     user.do(
         payments.WithdrawBankFile(name),
-        ["pay", "--not-at-bank", name],
-        lambda pages: pages.post(f"{files}/{name}/lost"),
+        ["pay", "--not-at-bank", name, "--json"],
+        lambda pages: pages.submit(*[f"{files}/{name}/lost"] * 2),
     )
     text, opening = f"{find_ada(folder).id};3.50", f"{PAYMENTS}/opening"
     (balances := folder.parent / "balances.csv").write_text(text)
@@ -486,7 +486,9 @@ def erase_and_restore(user):
     user.do(
         members.EraseMember(eva.id),
         ["forget", eva.id, "--json"],
-        lambda pages: pages.post(f"/office/members/{eva.id}/erase", number=eva.member.party.id),
+        lambda pages: pages.submit(
+            *[f"/office/members/{eva.id}/erase"] * 2, number=eva.member.party.id
+        ),
     )
     user.do(
         settings.ConfirmRestore("2026-0100"),

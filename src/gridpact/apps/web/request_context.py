@@ -77,7 +77,8 @@ class RequestContext:
         """The office's records; without an office, the page does not exist."""
         if self.folder.community is None:
             raise NotFoundException
-        return self.folder.community
+        # A request with a member's token or signature has no role.
+        return replace(self.folder.community, is_for_members=self.role in {Role.MEMBER, None})
 
     @cached_property
     def erased_members(self) -> frozenset[str]:

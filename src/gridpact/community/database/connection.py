@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.database.accounts import agrees_with_journal
 from gridpact.community.database.allocations import settle_accounts
+from gridpact.community.database.filters import apply_filter, get_hidden
 from gridpact.community.database.journal import select_locked_year
 from gridpact.community.database.json_files import archive_json_files, import_json_files
 from gridpact.community.database.migrations import (
@@ -84,6 +85,8 @@ def read_database(folder: Path) -> Iterator[sqlite3.Connection]:
         StoreError: the disk failed, or the database is damaged.
     """
     with _explain_errors(folder), closing(_open_for_reading(folder)) as db:
+        if hidden := get_hidden(folder):
+            apply_filter(db, hidden)
         db.execute("PRAGMA query_only = ON")
         yield db
 

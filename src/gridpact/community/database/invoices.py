@@ -206,6 +206,20 @@ def select_closed_periods(db: Connection) -> dict[str, date | None]:
     }
 
 
+def select_issue_order(db: Connection) -> list[tuple[str, str, str, bool]]:
+    """Return each document's period, member and number, the latest first.
+
+    The last value is whether the document has opened a payment reference that has a booking.
+    """
+    rows = db.execute(
+        "SELECT period, bills.member_id, number,"
+        " reference IN (SELECT reference FROM account_entries WHERE voucher_id)"
+        " AND invoices.rowid IN (SELECT min(rowid) FROM invoices GROUP BY reference)"
+        " FROM invoices JOIN bills ON bills.id = bill_id ORDER BY invoices.rowid DESC"
+    )
+    return [(period, member, number, bool(is_paid)) for period, member, number, is_paid in rows]
+
+
 def select_last_numbers(db: Connection) -> dict[str, str]:
     """Return the number of each issuer's latest document."""
     rows = db.execute("SELECT issuer, number, max(sequence) FROM invoices GROUP BY issuer")

@@ -6,6 +6,8 @@ import sqlite3
 from collections import deque
 from pathlib import Path
 
+from gridpact.community.database.filters import get_hidden
+
 DATABASE = "office.sqlite"
 REVISION = "office.revision"
 """File with the number of the last commit, which exposes a lost or outdated database."""
@@ -22,7 +24,8 @@ def read_version(folder: Path) -> Version | None:
         revision, status = (folder / REVISION).read_bytes(), (folder / DATABASE).stat()
     except OSError:  # Reading the database explains the error, if it is one.
         return None
-    return folder, revision, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+    stamp = status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+    return folder, revision, *stamp, get_hidden(folder)
 
 
 def record_commit(before: Version | None, after: Version | None, tables: frozenset[str]) -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from copy import copy
+from dataclasses import dataclass, replace
 from datetime import date
 from functools import cached_property, lru_cache, partial
 from threading import Lock
@@ -13,6 +14,7 @@ import msgspec
 
 from gridpact.community.bill_items import get_day
 from gridpact.community.database.bank import PENDING, Entry
+from gridpact.community.database.filters import filter_folder
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.versions import REVISION
 from gridpact.community.invoicing.types import Document
@@ -36,6 +38,7 @@ from gridpact.community.periods.issue_log import DOCUMENTS, read_closed_bills, r
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.retained_sales import read_retained_sales
 from gridpact.community.views.energy.totals import OfficeTerms
+from gridpact.community.views.held_documents import find_hidden
 from gridpact.community.views.proof_comparison import Comparison
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.community.views.verification import verify_document
@@ -187,6 +190,9 @@ class CommunitySource:
         self._checked: object = None
         """A stamp of the ledger's files, with the last block that they had then."""
         self._reading = Lock()
+        self._free_marks: Marks = ()
+        """The latest version of the office's files in which no document waited for the copy."""
+        self._filtered: tuple[object, Snapshot] | None = None
 
     def read(self) -> Snapshot:
         """Return the snapshot, reloading what a command or the market has changed.
@@ -198,6 +204,21 @@ class CommunitySource:
         with self._reading:
             self._snapshot = self._follow_market() or self._reload()
             return self._snapshot
+
+    def read_for_members(self) -> Snapshot:
+        """Return the snapshot without the documents that wait for the copy; raises as `read`."""
+        snapshot = self.read()
+        if snapshot.office_marks == self._free_marks or not (hidden := find_hidden(self.folder)):
+            self._free_marks = snapshot.office_marks
+            self._filtered = None
+            return snapshot
+        version = snapshot.marks, hidden
+        filtered = self._filtered
+        if filtered is None or filtered[0] != version:
+            office = copy(snapshot.office)
+            office.folder = filter_folder(self.folder, hidden)
+            filtered = self._filtered = version, replace(snapshot, office=office)
+        return filtered[1]
 
     def open_office(self) -> Office:
         """Return a current `Office` that the caller may write to; raises as `read`."""

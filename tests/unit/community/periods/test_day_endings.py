@@ -108,7 +108,7 @@ def test_an_erasure_ends_no_later_days_and_its_page_says_so(folder):
     run_close(folder, 0)
     with clicking(folder, today=INVOICED) as client:
         page = client.get("/office/members/m2/erase")
-        assert 'id="ending"' in page.text
+        assert 'data-finding="erasure_ends_days"' in page.text
         submit(client, page, "Erase permanently", number="2")
     assert read_people(folder)[1].is_forgotten
     assert Office.open(folder).open_days() == DAYS[1:]

@@ -156,8 +156,8 @@ def _authenticate(request: ASGIConnection[Any, Any, Any, Any]) -> tuple[str, str
 
 def _build_day(context: RequestContext, member: str, day: date, totals: Totals) -> DayEnergy:
     saved = totals.saved_nano / 1e9
-    if community := context.folder.community:
-        saved = community.read().money.estimate_saving(member, {day: totals}).cents / 100
+    if context.folder.community:
+        saved = context.community.read().money.estimate_saving(member, {day: totals}).cents / 100
     share = totals.bought_wh / totals.import_wh if totals.import_wh else None
     return DayEnergy(
         day,

@@ -23,6 +23,8 @@ class Community:
     default_mail_password: str = ""
     """The e-mail password that the server was started with."""
     uploads: Uploads = field(default_factory=Uploads)
+    is_for_members: bool = False
+    """Whether `read` leaves out the documents that wait for the copy."""
 
     @property
     def mail_password(self) -> str:
@@ -35,4 +37,4 @@ class Community:
 
     def read(self) -> Snapshot:
         """Return the current records. This may read files, so call it from a worker thread."""
-        return self.source.read()
+        return self.source.read_for_members() if self.is_for_members else self.source.read()

@@ -189,9 +189,9 @@ class EnergyReader:
         return _Prices(add_charges(Side.BID, totals.paid_nano, totals.bought_wh), sale)
 
     def _read_savings(self, period: Period, days: dict[date, Totals]) -> _Savings:
-        if (community := self._context.folder.community) is None:
+        if self._context.folder.community is None:
             return _Savings()
-        money = community.read().money
+        money = self._context.community.read().money
         invoiced = money.sum_saving(self._member, period.first, period.last)
         others = {
             day: totals

@@ -278,7 +278,7 @@ def test_a_resumed_run_issues_no_other_documents(own, server):
     with clicking(own, today=JULY_3) as office:
         page = office.get(RUN)
         assert 'data-finding="approval_lapsed"' in page.text
-        press(office, page, APPROVE)
+        press(office, page, "Approve without answering")
     assert len(list_numbers(own)) == 4  # The producer gets an invoice for the fee.
 
 
@@ -310,7 +310,7 @@ def test_a_run_waits_for_its_target_and_continues_without_a_pause(
         page = office.get(RUN)
         assert "backup" not in read_states(page)  # No step is marked as impossible.
         page = press(office, page, APPROVE)
-        assert (read_states(page)["backup"], "copy_unconfirmed" in page.text) == ("bad", True)
+        assert (read_states(page)["held"], "copy_unconfirmed" in page.text) == ("bad", True)
         poll(own, noon(JULY_3))
         assert (list_invoiced_addresses(server), read_runs(own)[JUNE].failures) == ([], 1)
         if is_released:

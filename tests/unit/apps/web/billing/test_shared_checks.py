@@ -1,0 +1,141 @@
+"""Checks that every front end has, and the pages while documents wait for the copy."""
+
+from __future__ import annotations
+
+import json
+import re
+from contextlib import contextmanager
+from shutil import copytree
+
+import pytest
+from lxml import html
+from tests.support import monthly_run as support
+from tests.support.monthly_run import JULY_3, JUNE, NUMBERS, open_session
+from tests.unit.apps.web.office_client import clicking, press, words_of
+from typer.testing import CliRunner
+
+from gridpact.apps.cli import app
+from gridpact.apps.web import passwords
+from gridpact.apps.web.accounts import Role
+from gridpact.community.actions.backups.target_copier import update_target
+from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles
+from gridpact.community.actions.office_key import new_code
+from gridpact.community.actions.payments import RecordCashPayment
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.doubtful_columns import save_doubtful_columns
+from gridpact.community.office import KEY, Office
+from gridpact.community.payments.balances import batches_of
+from gridpact.community.targets.types import Target
+from gridpact.community.views.held_documents import find_hidden
+
+RUN = f"/office/closing/{JUNE}/run"
+
+
+@pytest.fixture(scope="module")
+def original(tmp_path_factory):
+    return support.build_community(tmp_path_factory.mktemp("checks"))
+
+
+@pytest.fixture
+def own(original, tmp_path):
+    return copytree(original, tmp_path / "c")
+
+
+def do(folder, action, day=JULY_3):
+    return perform(action, open_session(folder, day), Request("web", "office"))
+
+
+def select(page, xpath):
+    return html.fromstring(page.text).xpath(xpath)
+
+
+@contextmanager
+def unplugged(folder):
+    new_code(folder / KEY, None)
+    target = folder.parent / "usb"
+    do(folder, ChooseTarget(Target(str(target))))
+    drawer = target.rename(folder.parent / "drawer")
+    yield
+    drawer.rename(target)
+    update_target(folder)
+
+
+def sign_in(client, member):
+    site = client.app.state.site
+    invitation = site.accounts.invite(member, Role.MEMBER, member, 0)
+    account = passwords.find_invited(site.accounts, invitation, 0)
+    return site.accounts.begin_session(account, site.now_s())
+
+
+def read_member_pages(client, token):
+    client.cookies["session"] = token
+    paths = "/me", "/me/invoices", "/me/statements", f"/me?period=month&day={JUNE}-15"
+    pages = [words_of(client.get(path).raise_for_status()) for path in paths]
+    return [*pages, client.get("/me/export").json() | {"ledger": None}]
+
+
+@pytest.mark.parametrize("replaces", [False, True])
+def test_held_documents_change_nothing_that_members_see(own, replaces):
+    actions = [ApproveRun(JUNE)]
+    if replaces:
+        do(own, ApproveRun(JUNE))
+        actions = [CancelDocument(NUMBERS[0]), CancelDocument(NUMBERS[2]), ClosePeriod(JUNE)]
+    with clicking(own, today=JULY_3) as client:
+        operator = client.cookies["session"]
+        tokens = [sign_in(client, member) for member in ("m1", "m3")]
+        with unplugged(own):
+            before = [read_member_pages(client, token) for token in tokens]
+            for action in actions:
+                do(own, action)
+            number = find_hidden(own).numbers[-1]
+            assert [read_member_pages(client, token) for token in tokens] == before
+            # The office shares its caches with the members.
+            client.cookies["session"] = operator
+            assert number in client.get(f"/office/closing/{JUNE}").text
+            client.cookies["session"] = tokens[0]
+            assert client.get(f"/me/invoices/{number}").status_code == 404
+        assert client.get(f"/me/invoices/{number}").status_code == 200
+
+
+def test_paid_released_and_damaged_documents_are_visible(own):
+    with unplugged(own):
+        do(own, ClosePeriod(JUNE))
+        do(own, RecordCashPayment(NUMBERS[1], 10, JULY_3))
+        assert find_hidden(own).numbers == (NUMBERS[2], NUMBERS[0])
+        do(own, ReleaseFiles())
+        (own / "documents" / JUNE / f"{NUMBERS[0]}.pdf").write_bytes(b"damaged")
+        assert find_hidden(own) is None
+
+
+def test_the_run_offers_no_held_file(own):
+    with unplugged(own), clicking(own, today=JULY_3) as office:
+        page = press(office, office.get(RUN), "Approve and send")
+        assert select(page, "//*[@data-step='held']//@href") == ["/office/settings/backups"]
+        assert not re.search("print.pdf|/handed|/run/download", page.text)
+        assert office.post(f"/office/closing/{JUNE}/handed").status_code == 422
+
+
+def test_the_run_asks_first_and_lists_the_other_tasks(own):
+    with write_database(own) as db:
+        save_doubtful_columns(db, ["Name", "Ende"], {"Ende": "to"})
+    findings = ApproveRun(JUNE).plan(Office.open(own), JULY_3).findings
+    assert (findings[-1].code, findings[-1].level) == ("question_open", "confirm")
+    with clicking(own, today=JULY_3) as office:
+        page = office.get(RUN)
+        assert select(page, "//*[@id='questions']//li/@data-finding") == ["column_doubtful"]
+        buttons = "//ul[@class='list tasks']//@href"
+        assert {RUN, *select(page, buttons)} == set(select(office.get("/office"), buttons))
+        page = press(office, page, "Leave it as it is")
+        assert (page.url.path, select(page, "//*[@id='questions']")) == (RUN, [])
+
+
+def test_a_strict_script_withdraws_a_file_and_is_warned(own):
+    do(own, ApproveRun(JUNE))
+    file = batches_of(Office.open(own))[0].file
+    command = ["community", "bank", "withdraw", str(own), file, "--strict", "--json"]
+    (finding,) = json.loads(CliRunner().invoke(app, command).stdout)["findings"]
+    assert (finding["code"], finding["level"]) == ("file_maybe_sent", "confirm")
+    assert file not in {batch.file for batch in batches_of(Office.open(own))}
