@@ -328,11 +328,11 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
             *list_left_out(files.left_out),
             *check_unmatched_entries(office),
             *check_batches(office, files.batches, today),
-            *doubts,
         ]
         digest = compute_digest(files.batches)
-        codes = [finding.code for finding in doubts]
-        return Plan(files, findings, digest, needs_key=False, advisory_codes=codes)
+        # A new attempt after a return also needs a statement, and that does stop a strict caller.
+        codes = {item.code for item in doubts} - {item.code for item in findings}
+        return Plan(files, findings + doubts, digest, needs_key=False, advisory_codes=codes)
 
     def apply(self, session: Session, preview: SepaFiles) -> ActionOutcome[BankFiles]:
         """Write the files."""

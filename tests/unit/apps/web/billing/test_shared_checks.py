@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 import re
 from contextlib import contextmanager
+from datetime import date
 from shutil import copytree
 
 import pytest
 from lxml import html
 from tests.support import monthly_run as support
 from tests.support.monthly_run import JULY_3, JUNE, NUMBERS, open_session
+from tests.support.seller_invoices import make_market
 from tests.unit.apps.web.office_client import clicking, press, words_of
 from typer.testing import CliRunner
 
@@ -26,8 +28,9 @@ from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.payments import RecordCashPayment
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import KEY, Office
-from gridpact.community.payments.balances import batches_of
+from gridpact.community.payments.balances import batches_of, entries_of
 from gridpact.community.targets.types import Target
 from gridpact.community.views.held_documents import find_hidden
 
@@ -70,9 +73,9 @@ def sign_in(client, member):
     return site.accounts.begin_session(account, site.now_s())
 
 
-def read_member_pages(client, token):
+def read_member_pages(client, token, *more):
     client.cookies["session"] = token
-    paths = "/me", "/me/invoices", "/me/statements", f"/me?period=month&day={JUNE}-15"
+    paths = "/me", "/me/invoices", "/me/statements", "/me?period=month", *more
     pages = [words_of(client.get(path).raise_for_status()) for path in paths]
     return [*pages, client.get("/me/export").json() | {"ledger": None}]
 
@@ -139,3 +142,26 @@ def test_a_strict_script_withdraws_a_file_and_is_warned(own):
     (finding,) = json.loads(CliRunner().invoke(app, command).stdout)["findings"]
     assert (finding["code"], finding["level"]) == ("file_maybe_sent", "confirm")
     assert file not in {batch.file for batch in batches_of(Office.open(own))}
+
+
+def test_a_form_without_a_preview_asks_about_warnings(own):
+    do(own, ClosePeriod(JUNE))
+    ((reference, _),) = do(own, RecordCashPayment(NUMBERS[0], 10, JULY_3)).result.payment.parts
+    with clicking(own, today=JULY_3) as office:
+        page = office.get(f"/office/payments/items/{reference}")
+        page = press(office, page, "Record cash payment", amount="0.10", day=str(JULY_3))
+        assert select(page, "//@data-finding") == ["cash_repeated"]
+        assert len(entries_of(Office.open(own))) == 1
+        for _ in range(2):
+            press(office, page, "Continue anyway")
+    assert len(entries_of(Office.open(own))) == 2
+
+
+def test_a_seller_sees_no_held_invoice_in_its_name(tmp_path):
+    folder = make_market(tmp_path).folder
+    day = date(2026, 12, 3)
+    with clicking(folder, today=day) as client, unplugged(folder):
+        tokens = [sign_in(client, person.id) for person in read_people(folder)]
+        before = [read_member_pages(client, token, "/me/sales") for token in tokens]
+        assert do(folder, ClosePeriod("2026-11"), day).result.new
+        assert [read_member_pages(client, token, "/me/sales") for token in tokens] == before

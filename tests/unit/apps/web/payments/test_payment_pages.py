@@ -230,7 +230,7 @@ def test_cash_and_write_offs_settle_an_invoice_without_the_bank(office, june):
     )
     reloaded = open_item(office, june, "2026-0003")
     again = press(office, reloaded, "Record cash payment", amount="0,40", day=TODAY)
-    assert again.status_code == 422
+    assert 'data-finding="cash_repeated"' in again.text
     assert OUTDATED in words_of(press(office, page, "Write off"))
     assert (sum_account(june, Account.CASH), sum_account(june, Account.BANK)) == (40, 0)
     assert read_balance_nano() == owed_nano + 400_000_000
