@@ -108,7 +108,9 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             billed, _ = project_billing(office, get_mode(office).plan_day_billing())
             tasks = plan_issue(billed, self.period, bills)
             findings += check_limit(project_vat_declaration(billed), tasks)
-        return Plan(bills, findings, hash_documents(documents))
+        return Plan(
+            bills, findings, hash_documents(documents), advisory_codes=["grid_price_partial"]
+        )
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> ActionOutcome[IssuedFiles]:
         """Issue the documents."""

@@ -100,7 +100,8 @@ class ApproveRun(Action[Proposal, Report]):
             *_ask_for_answers(questions),
         ]
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
-        return Plan(Proposal(closing, earlier, questions), findings, digest)
+        codes = [*closing.advisory_codes, "question_open"]
+        return Plan(Proposal(closing, earlier, questions), findings, digest, advisory_codes=codes)
 
     def apply(self, session: Session, preview: Proposal) -> ActionOutcome[Report]:
         """Store the approval, and take its steps."""
