@@ -74,7 +74,8 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
             *self._check(office, [item for item in balances if item.cents != item.old_cents]),
             *check_manual_bookings(office, self._sum_new_amounts(balances), OPENING_BALANCE),
         ]
-        return Plan(balances, findings, compute_digest((balances, self.day, self._sign)))
+        digest = compute_digest((balances, self.day, self._sign))
+        return Plan(balances, findings, digest, advisory_codes=["opening_after_invoice"])
 
     def apply(
         self, session: Session, preview: list[OpeningBalance]

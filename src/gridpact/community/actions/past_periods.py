@@ -165,7 +165,7 @@ class LockYear(Action[None, None]):
             findings.append(Finding("unmatched_entries", Level.CONFIRM, text))
         if self.is_locked:
             findings += self._check_bank(office)
-        return Plan(None, findings, needs_key=False)
+        return Plan(None, findings, needs_key=False, advisory_codes=["statement_needed"])
 
     def _check_bank(self, office: Office) -> Iterator[Finding]:
         accounts = compute_cash_report(office, read_records(office), self.year).accounts

@@ -10,7 +10,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.office import SETTINGS
 from gridpact.community.question_types import Question
 from gridpact.community.readings.day_prices import first_unbilled_day
-from gridpact.community.tariffs.prices import get_grid_price, steps_of
+from gridpact.community.tariffs.prices import GRID_KEYS, get_grid_price, steps_of
 from gridpact.community.tariffs.time_of_day import Weekday
 from gridpact.core.text.translation import Message, join_messages, verbatim
 
@@ -21,14 +21,6 @@ if TYPE_CHECKING:
     from gridpact.community.settings import Settings
 
 _CLOCKS = [f"{hour:02}:{minute:02}" for hour in range(24) for minute in range(0, 60, 15)]
-_TEXTS = {
-    "grid_import": Message(
-        "Energy from the grid has a price only at some times, and is free at all others."
-    ),
-    "grid_export": Message(
-        "The surplus has a price only at some times, and is not paid for at all others."
-    ),
-}
 
 
 def ask_about_grid_prices(office: Office) -> Iterator[Question]:
@@ -37,9 +29,19 @@ def ask_about_grid_prices(office: Office) -> Iterator[Question]:
     if not settings.time_of_day:
         return
     start = max(first_unbilled_day(office), settings.first_billed_day or date.min)
-    for key, text in _TEXTS.items():
+    for key in GRID_KEYS:
         days = sorted({max(start, day) for day in _list_changes(settings, key)})
         if gaps := [day for day in days if _has_unpriced_hours(settings, key, day)]:
+            text = (
+                Message(
+                    "Energy from the grid has a price only at some times, and is free at all "
+                    "others."
+                )
+                if key == "grid_import"
+                else Message(
+                    "The surplus has a price only at some times, and is not paid for at all others."
+                )
+            )
             remedy = verbatim(f"Enter {key} under [prices] in {SETTINGS}.")
             message = join_messages(" ", text, remedy).in_browser(text)
             finding = Finding("grid_price_partial", Level.CONFIRM, message)
