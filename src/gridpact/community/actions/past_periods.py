@@ -168,13 +168,19 @@ class LockYear(Action[None, None]):
         return Plan(None, findings, needs_key=False, advisory_codes=["statement_needed"])
 
     def _check_bank(self, office: Office) -> Iterator[Finding]:
-        accounts = compute_cash_report(office, read_records(office), self.year).accounts
+        records = read_records(office)
+        accounts = compute_cash_report(office, records, self.year).accounts
         for check in accounts:
             if check.difference_cents:
                 text = describe_comparison(check, self.year, office.settings.currency)
                 yield Finding("balance_differs", Level.WARNING, text)
         last_day = read_coverage(office).last_day
-        is_covered = last_day is not None and last_day >= date(self.year, 12, 31)
+        if last_day is None:  # Before the first document, no payment can be missing.
+            is_covered = all(
+                item.document.issued.year > self.year for item in records.documents.values()
+            )
+        else:
+            is_covered = last_day >= date(self.year, 12, 31)
         # An entered balance does as well, because the table of a quiet account ends early.
         checked = [item.is_closing_checked for item in accounts if item.account is Account.BANK]
         if not (is_covered or (checked and all(checked))):
