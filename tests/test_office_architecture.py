@@ -24,6 +24,7 @@ LAYERS = (
     "agents mail_password readings",
     "periods trading mailbox",
     "payments contracts governance eda witness",
+    "facts",
     "modes",
     "views",
     "actions",

@@ -42,6 +42,7 @@ INCLUDED = (
     "community/bill*.py",
     "community/tariffs/*.py",
     "community/periods/*.py",
+    "community/facts/*.py",
     "community/actions/bookings.py",
     "community/actions/corrections.py",
     "community/actions/issuance/*.py",

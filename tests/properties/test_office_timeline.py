@@ -52,13 +52,13 @@ def test_a_handover_that_was_left_is_asked_about_as_a_whole_when_its_price_chang
 @pytest.mark.parametrize(
     ("name", "fault", "symptom"),
     [
-        ("differences._compare_fees", lambda *_: (), "totals differ"),
-        ("open_differences.is_left", lambda *_: False, "has returned"),
+        ("fees.Fees.read", lambda *_: (), "totals differ"),
+        ("differences.is_left", lambda *_: False, "has returned"),
     ],
     ids=["fees are not compared", "answers are forgotten"],
 )
 def test_a_fault_is_caught(sequence, name, fault, symptom, monkeypatch):
-    monkeypatch.setattr(f"gridpact.community.periods.{name}", fault)
+    monkeypatch.setattr(f"gridpact.community.facts.{name}", fault)
 
     def leave_a_fee():
         set_fee(sequence, {START: 2, DAYS[0]: 3})

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gridpact.community.database.answers import LEAVE, insert_answers
 from gridpact.community.database.connection import write_database
@@ -14,12 +14,13 @@ from gridpact.community.database.timeline import (
     save_tariffs,
     save_timeline,
 )
+from gridpact.community.facts.differences import build_answers, find_differences
+from gridpact.community.facts.replacements import split_differences
+from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.timeline import OWN_PRICES, Entry, get_timeline
+from gridpact.community.membership.timeline import Entry, get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
-from gridpact.community.periods.differences import split_differences
-from gridpact.community.periods.open_differences import build_answers, find_differences
 from gridpact.community.views.timeline_questions import describe_differences
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, join_messages, verbatim
@@ -28,8 +29,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
     from datetime import date
 
+    from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office
-    from gridpact.community.periods.differences import Difference
 
 
 def record_timeline(office: Office, today: date) -> list[Finding]:
@@ -39,9 +40,10 @@ def record_timeline(office: Office, today: date) -> list[Finding]:
     note with their differences.
     """
     timeline, stored = get_timeline(office), read_timeline(office.folder)
-    if (timeline.values, timeline.tariffs) == (stored, read_stored_tariffs(office.folder)):
+    tariffs = get_tariffs(office)
+    if (timeline.values, tariffs) == (stored, read_stored_tariffs(office.folder)):
         return []
-    differences: dict[str, list[Difference]] = {}
+    differences: dict[str, list[Difference[Any]]] = {}
     inferred = {}
     if not stored and office.issued_periods():
         with suppress(InputError):  # `close` explains a missing tax profile or rate.
@@ -51,7 +53,7 @@ def record_timeline(office: Office, today: date) -> list[Finding]:
             inferred = facts.changed
     with write_database(office.folder) as db:
         save_timeline(db, timeline.values)
-        save_tariffs(db, timeline.tariffs)
+        save_tariffs(db, tariffs)
         save_period_facts(db, inferred)
         insert_answers(db, build_answers(differences, LEAVE, "upgrade", today))
     if not differences:
@@ -74,10 +76,10 @@ def accept_values(office: Office, entries: Iterable[Entry]) -> None:
 
 
 def list_undated_entries(office: Office) -> list[Entry]:
-    """Return the entries whose first day is missing, with each of the members' prices."""
+    """Return the entries whose first day is missing, with that of each metering point."""
     timeline = get_timeline(office)
-    others = (entry for entry in timeline.undated.values() if entry.key != OWN_PRICES)
-    return [*others, *timeline.own_prices.values()]
+    others = (entry for entry in timeline.undated.values() if not entry.question)
+    return [*others, *(entry for rows in timeline.rows.values() for entry in rows.values())]
 
 
 def accept_corrected_values(

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gridpact.community.actions.issuance.receivables import (
     check_corrected_accounts,
     check_draft_accounts,
 )
-from gridpact.community.database.period_facts import PRICES, read_period_facts
+from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.findings import Finding, Level
-from gridpact.community.periods.differences import list_used_facts
 from gridpact.community.periods.issue_log import (
     MemberDocument,
     issued_documents,
@@ -26,19 +25,22 @@ from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.facts.base import Difference
     from gridpact.community.invoicing import Document
     from gridpact.community.office import Office
     from gridpact.community.periods.facts import BillingFacts
 
 
-def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -> Iterator[Finding]:
+def check_correction(
+    facts: BillingFacts, period: str, differences: Sequence[Difference[Any]]
+) -> Iterator[Finding]:
     """Yield the findings on correcting some facts of a closed period."""
     office, corrected = facts.office, []
     for series in facts.lines:
-        if not list_used_facts([series]) & set(names):
+        if not any(item.kind.is_used_by(item.key, series) for item in differences):
             continue
         documents = _find_documents(facts, series, period)
         if documents and facts.has_parties(series):
@@ -51,14 +53,15 @@ def check_correction(facts: BillingFacts, period: str, names: Collection[str]) -
             )
             yield Finding("erased_not_corrected", Level.WARNING, text)
     yield from check_corrected_accounts(office, period, corrected)
-    if set(names) != {PRICES} and (numbers := list_incomplete(office)):
+    is_only_energy = all(item.kind.is_energy for item in differences)
+    if not is_only_energy and (numbers := list_incomplete(office)):
         text = Message(
             "The unknown rows of {numbers} may have billed this correction already. Recover "
             "these documents with their PDFs first, or it may be billed twice.",
             numbers=", ".join(numbers),
         )
         yield Finding("rows_unknown", Level.CONFIRM, text)
-    if "vat" in names:
+    if any(item.kind.changes_input_vat(item.key) for item in differences):
         deductions = _read_deductions(office)
         before_cents = deductions.sum_lost()
         deductions.days.assume_correction(period, office.settings.vat)

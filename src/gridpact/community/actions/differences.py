@@ -18,25 +18,17 @@ from gridpact.community.database.correction_reasons import save_reason
 from gridpact.community.database.ended_holdings import save_ended_holdings
 from gridpact.community.database.manual_rows import insert_manual_row, read_manual_rows
 from gridpact.community.database.period_facts import (
-    FEES,
-    MEMBER,
-    PRICES,
-    TARIFF,
-    VAT,
     read_period_facts,
     save_period_facts,
 )
 from gridpact.community.database.timeline import save_tariffs
+from gridpact.community.facts.differences import BILL, build_answers
+from gridpact.community.facts.replacements import record_earlier_edits
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
-from gridpact.community.governance.fee_checks import require_agreed_fees
-from gridpact.community.governance.vat_checks import require_agreed_vat
 from gridpact.community.invoicing.printable import is_printable
-from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
-from gridpact.community.periods.differences import record_earlier_edits
 from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.periods.open_differences import BILL, build_answers
 from gridpact.community.readings.staleness import describe_waiting_days, simulate
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.trading.unconfirmed_days import require_confirmed
@@ -135,8 +127,7 @@ class AnswerDifferences(Action[CorrectionPlan, None]):
 
 def hash_differences(plan: CorrectionPlan) -> str:
     """Return the digest of the differences that a person answers."""
-    items = plan.differences.items()
-    return compute_digest([(period, d.fact, d.values) for period, own in items for d in own])
+    return compute_digest([(d.period, d.fact, d.values) for d in plan.list_differences()])
 
 
 def check_plan(office: Office, plan: CorrectionPlan) -> list[Finding]:
@@ -146,11 +137,8 @@ def check_plan(office: Office, plan: CorrectionPlan) -> list[Finding]:
         InputError: the validators have not agreed to the fees or the VAT, or the witness has not
             confirmed a day that would be settled again.
     """
-    for period, _ in plan.select(FEES):
-        require_agreed_fees(office, period)
-    for period, seller in plan.select(VAT):
-        if not seller:
-            require_agreed_vat(office, period)
+    for item in plan.list_differences():
+        item.kind.require_agreement(office, item)
     if office.witness and plan.settlement:
         # Nothing would remember the corrected prices until the day is confirmed.
         _, days = simulate(office, [*plan.enrolment, *plan.settlement])
@@ -169,9 +157,8 @@ def check_plan(office: Office, plan: CorrectionPlan) -> list[Finding]:
         )
         findings.append(Finding("replacement_waits", Level.NOTE, text))
     for period in filter(plan.facts.__contains__, plan.differences):
-        names = (item.fact for item in plan.differences[period])
-        used = {PRICES if name.startswith((TARIFF, MEMBER)) else name for name in names}
-        findings += (item for item in check_correction(facts, period, used) if item not in findings)
+        own = check_correction(facts, period, plan.differences[period])
+        findings += (finding for finding in own if finding not in findings)
     return findings
 
 
@@ -180,12 +167,12 @@ def apply_correction(session: Session, plan: CorrectionPlan, reason: str = "") -
     office = session.office
     if plan.enrolment or plan.settlement:
         office.require_node()
-    has_new_tariffs = plan.tariffs != get_tariffs(office)
+    tariffs = plan.merge_tariffs(office)
     with write_database(office.folder) as db:
         save_period_facts(db, plan.facts)
         save_ended_holdings(db, plan.holdings)
-        if has_new_tariffs:
-            save_tariffs(db, plan.tariffs)
+        if plan.tariffs:
+            save_tariffs(db, tariffs)
         for row in plan.rows:
             insert_manual_row(db, row)
         save_reason(db, sorted({(item.member, item.period) for item in plan.amounts}), reason)
@@ -200,9 +187,7 @@ def _leave_periods(session: Session, plan: CorrectionPlan) -> None:
     for period, recorded in read_period_facts(office.folder).items():
         # A replacement would otherwise adopt what was edited after the cancellation.
         if recorded.cancelled and period in plan.differences:
-            state = record_earlier_edits(
-                office, period, recorded.cancelled, plan.differences[period]
-            )
+            state = record_earlier_edits(office, recorded.cancelled, plan.differences[period])
             facts[period] = replace(recorded, cancelled=state)
     with write_database(office.folder) as db:
         save_period_facts(db, facts)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import date
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gridpact.community.actions.accepted_timeline import accept_corrected_values
 from gridpact.community.actions.bookings import list_unmatched
@@ -15,18 +15,14 @@ from gridpact.community.actions.settings_file import settle_outdated_days
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.journal import Account
-from gridpact.community.database.period_facts import FEES, PRICES, TARIFF
 from gridpact.community.database.year_lock import read_locked_year, save_locked_year
+from gridpact.community.facts.base import Difference
+from gridpact.community.facts.differences import list_differences
+from gridpact.community.facts.kinds import require_agreed_settings
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.governance.fee_checks import require_agreed_fees
-from gridpact.community.governance.price_checks import require_agreed_prices
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.payments.statement_balances import read_coverage
-from gridpact.community.periods.differences import (
-    Difference,
-    list_differences,
-)
 from gridpact.community.periods.issue_log import read_closed_bills, require_issued
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.books.cash_report import compute_cash_report
@@ -44,7 +40,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class CorrectPeriod(Action[CorrectionPlan, list[Difference]]):
+class CorrectPeriod(Action[CorrectionPlan, list[Difference[Any]]]):
     """Bill a settled or invoiced period by the present prices, fees or VAT statuses."""
 
     period: str
@@ -63,10 +59,7 @@ class CorrectPeriod(Action[CorrectionPlan, list[Difference]]):
         require_confirmed_restore(office)
         require_issued(office)
         office.settings.days_of(self.period)  # This rejects an invalid name.
-        if FEES in self.facts:
-            require_agreed_fees(office, self.period)
-        if PRICES in self.facts:
-            require_agreed_prices(office, self.period)
+        require_agreed_settings(office, self.period, self.facts)
         chosen = self._choose(list_differences(get_mode(office).read_facts(), self.period))
         plan = plan_correction(office, {self.period: chosen}, today)
         findings = check_plan(office, plan)
@@ -83,12 +76,14 @@ class CorrectPeriod(Action[CorrectionPlan, list[Difference]]):
         digest = compute_digest([hash_differences(plan), *map(str, findings)])
         return Plan(plan, findings, digest, needs_key=bool(plan.enrolment or plan.settlement))
 
-    def apply(self, session: Session, preview: CorrectionPlan) -> ActionOutcome[list[Difference]]:
+    def apply(
+        self, session: Session, preview: CorrectionPlan
+    ) -> ActionOutcome[list[Difference[Any]]]:
         """Store the facts, and settle the days again."""
         office = session.office
         apply_correction(session, preview)
         accept_corrected_values(office, self.period, self.facts, session.author, session.today)
-        if any(preview.select(TARIFF)):  # An undated tariff now holds for unbilled days too.
+        if preview.tariffs:  # An undated tariff now holds for unbilled days too.
             settle_outdated_days(office, session.key, session.progress)
         summary = Message(
             "{period} is corrected: {facts}. The next documents bill the difference.",
@@ -102,7 +97,7 @@ class CorrectPeriod(Action[CorrectionPlan, list[Difference]]):
             )
         return ActionOutcome(list(preview.differences[self.period]), summary)
 
-    def _choose(self, differences: list[Difference]) -> list[Difference]:
+    def _choose(self, differences: list[Difference[Any]]) -> list[Difference[Any]]:
         known = [item.fact for item in differences]
         if self.facts and set(self.facts) <= set(known):
             return [item for item in differences if item.fact in self.facts]

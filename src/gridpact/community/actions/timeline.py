@@ -20,14 +20,12 @@ from gridpact.community.actions.settings_file import (
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.answers import Answer, insert_answers
 from gridpact.community.database.connection import write_database
-from gridpact.community.database.period_facts import FEES, GROUP, MEMBER, PRICES
+from gridpact.community.facts.kinds import get_kind
+from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Level, build_stop, list_findings
-from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.price_checks import check_agreed_prices
-from gridpact.community.member_types import Member
 from gridpact.community.membership.directory import read_people, write_people
-from gridpact.community.membership.own_prices import date_prices
-from gridpact.community.membership.timeline import OWN_PRICES, get_timeline, list_dates
+from gridpact.community.membership.timeline import list_dates
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -74,60 +72,56 @@ class SetFirstDay(Action[DatedValue, None]):
             text = Message("{day} is not a possible first day. Check the year.", day=self.day)
             raise InputError([Problem("day", text)])
         digest = compute_digest(entry.value)
-        if self.key == OWN_PRICES:
-            return self._plan_prices(office, digest)
-        if not entry.path:
+        if entry.question:
+            return self._plan_rows(office, digest)
+        if entry.member:
             steps = {day: str(name or "") for day, name in self._list_steps(office, entry).items()}
             steps[FIRST_DATE] = steps.pop(min(steps))
-            member = self.key.partition(":")[2]
-            change = Member.with_groups if self.key.startswith(GROUP) else Member.with_vat_timeline
+            change = get_kind(entry.fact).date_member
             people = [
-                replace(p, member=change(p.member, steps)) if p.id == member else p
+                replace(p, member=change(p.member, steps)) if p.id == entry.member else p
                 for p in read_people(office.folder)
             ]
-            return Plan(DatedValue(people=people), (), digest, member, needs_key=False)
+            return Plan(DatedValue(people=people), (), digest, entry.member, needs_key=False)
         try:
             settings = self._edit(office, [entry])
         except InputError:
-            if entry.fact != PRICES:
-                raise
-            # Both prices have changed, and one alone would cross the other's earlier value.
-            settings = self._edit(office, [e for e in undated.values() if e.fact == PRICES])
+            # Both prices may have changed, and one alone would cross the other's earlier value.
+            settings = self._edit(office, [e for e in undated.values() if e.fact == entry.fact])
         return Plan(DatedValue(settings), (), digest)
 
     def apply(self, session: Session, preview: DatedValue) -> ActionOutcome[None]:
         """Store the dates, and settle the unbilled days that get another price."""
         office = session.office
-        is_fee = get_timeline(office).undated[self.key].fact == FEES
+        kind = get_kind(get_timeline(office).undated[self.key].fact)
         if preview.settings:
             save_settings(office, preview.settings, session.key, session.progress)
         elif preview.update:
-            self._save_prices(session, preview.update)
+            self._save_rows(session, preview.update)
         else:
             self._save_status(office, preview.people)
         findings = [question.finding for question in list_timeline_questions(office)]
         findings += check_agreed_prices(office)
         summary = Message("The new value holds from {day}.", day=self.day)
-        return ActionOutcome(None, summary, [*(check_fees(office) if is_fee else ()), *findings])
+        return ActionOutcome(None, summary, [*kind.check_dated(office), *findings])
 
-    def _plan_prices(self, office: Office, digest: str) -> Plan[DatedValue]:
+    def _plan_rows(self, office: Office, digest: str) -> Plan[DatedValue]:
         timeline = get_timeline(office)
-        earlier = {key: (timeline.values[key], self.day) for key in timeline.own_prices}
-        people = [date_prices(person, earlier) for person in read_people(office.folder)]
+        earlier = {key: (timeline.values[key], self.day) for key in timeline.rows[self.key]}
+        kind = get_kind(timeline.undated[self.key].fact)
+        people = [kind.date_rows(person, earlier) for person in read_people(office.folder)]
         update = plan_refresh(office, people)
         findings = list_findings("correction", Level.NOTE, (c.describe() for c in update.changes))
         return Plan(DatedValue(update=update), findings, digest)
 
-    def _save_prices(self, session: Session, update: Update) -> None:
+    def _save_rows(self, session: Session, update: Update) -> None:
         office, day = session.office, self.day.isoformat()
         answers = [
-            Answer(
-                key, e.fact.removeprefix(MEMBER), str(e.value), day, session.author, session.today
-            )
-            for key, e in get_timeline(office).own_prices.items()
+            Answer(key, e.member, str(e.value), day, session.author, session.today)
+            for key, e in get_timeline(office).rows[self.key].items()
         ]
         apply_update(office, update, session.key)
-        accept_values(office, get_timeline(office).own_prices.values())
+        accept_values(office, get_timeline(office).rows.get(self.key, {}).values())
         with write_database(office.folder) as db:
             insert_answers(db, answers)
 

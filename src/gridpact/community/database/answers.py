@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from datetime import date
+from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
+
+import msgspec
 
 from gridpact.community.database.cache import cache_query
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
     from sqlite3 import Connection
 
 LEAVE = "leave"
@@ -28,6 +30,20 @@ class Answer(NamedTuple):
     answer: str
     author: str
     day: date
+
+
+def encode_by_day(values: Mapping[date, object]) -> str:
+    """Return typed values as JSON, with the first and last day of each run of equal ones.
+
+    >>> encode_by_day({date(2026, 5, 1): 9, date(2026, 5, 2): 9, date(2026, 5, 4): 9})
+    '[["2026-05-01","2026-05-02",9],["2026-05-04","2026-05-04",9]]'
+    """
+    runs: list[tuple[date, date, object]] = []
+    for day in sorted(values):
+        is_continued = runs and runs[-1][1:] == (day - timedelta(days=1), values[day])
+        first_day = runs.pop()[0] if is_continued else day
+        runs.append((first_day, day, values[day]))
+    return msgspec.json.encode(runs, order="deterministic").decode()
 
 
 @cache_query

@@ -20,13 +20,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from sqlite3 import Connection
 
-PRICES, FEES, VAT = "prices", "fees", "vat"
-"""The names of facts. A member's VAT status is `vat:` followed by its id."""
-TARIFF, MEMBER = "tariff:", "member:"
-"""The prefixes of a tariff's name, and of the id of a member whose ended days have changed."""
-GROUP = "group:"
-"""The prefix of the id of a member whose fee group is meant."""
-
 
 class FeeSchedule(msgspec.Struct, frozen=True):
     """The fees of the settings."""
@@ -44,6 +37,11 @@ class CancelledState(msgspec.Struct, frozen=True):
     """The value of each setting that already differed from the invoiced one, by fact."""
     prices: str
     """The prices that had been invoiced."""
+
+    @property
+    def earlier_prices(self) -> str | None:
+        """The settings' prices, if they already differed."""
+        return self.earlier_edits.get("prices")
 
 
 class PeriodFacts(msgspec.Struct, frozen=True):

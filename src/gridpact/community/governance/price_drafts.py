@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.period_facts import PRICES
+from gridpact.community.database.timeline import read_timeline
 from gridpact.community.governance.policy_drafts import read_office_settings, require_policy
 from gridpact.community.governance.price_texts import describe_price_changes
-from gridpact.community.membership.timeline import get_timeline
+from gridpact.community.membership.timeline import list_price_entries
 from gridpact.community.office import Office
 from gridpact.community.tariffs.agreed import build_price_table, require_table_fits
 from gridpact.core.errors import InputError, Problem
@@ -28,7 +28,8 @@ def read_proposed_prices(view: StoreView, folder: Path) -> PriceTable:
     settings = read_office_settings(folder, "--prices", "prices")
     office = Office.open(folder)
     table = build_price_table(settings.prices, settings.time_of_day)
-    undated = [entry for entry in get_timeline(office).undated.values() if entry.fact == PRICES]
+    accepted = read_timeline(office.folder)
+    undated = [entry for entry in list_price_entries(office) if entry.is_undated_change(accepted)]
     if has_supply_contracts(office.market):
         text = verbatim("the parties of each contract sign its price, so there is none to propose")
     elif not settings.has_own_prices(FIRST_DATE):

@@ -1,7 +1,9 @@
-"""The timeline: every price, fee and VAT status that the settings or the members may leave undated.
+"""Entries of the timeline: values that the settings or the member table may leave undated.
 
 A value without a date can mean the past or the future. So the office keeps the values that it last
 accepted, and an undated change of one is not accepted until somebody names its first day.
+Each module of `facts` lists its entries. Those of prices and tariffs are built here, because
+proposals and members' terms depend on them.
 """
 
 from __future__ import annotations
@@ -9,13 +11,11 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.database.period_facts import FEES, GROUP, MEMBER, PRICES, TARIFF, VAT
 from gridpact.community.database.timeline import Value, read_stored_tariffs, read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.own_prices import group_rows, list_prices
 from gridpact.community.tariffs.steps import TariffSteps, convert_tariffs, replace_days
-from gridpact.core.text.translation import Message, join_messages
+from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Holding
     from gridpact.community.office import Office
 
-OWN_PRICES = "members.price"
-"""The key under which the first day of members' own prices and tariff names is asked for."""
 GRID_SUBJECTS = {
     "grid_import": Message("Price for energy from the grid"),
     "grid_export": Message("Price for energy fed into the grid"),
@@ -36,10 +34,6 @@ class Entry(NamedTuple):
     """One value of the timeline."""
 
     key: str
-    path: tuple[str, ...]
-    """Its place in the settings; empty for a member's VAT status, fee group or price."""
-    fact: str
-    """The name under which a correction applies it."""
     subject: Message
     value: Value
     since: date | None
@@ -48,19 +42,42 @@ class Entry(NamedTuple):
     """Whether it has no value before its first date. Otherwise the first value applies earlier."""
     until: date = date.max
     """The last day that depends on it."""
+    is_optional: bool = False
+    """Whether 0 means the same as no value."""
+    starts_empty: bool = False
+    """Whether days were billed without it if the accepted timeline lacks it."""
+    path: tuple[str, ...] = ()
+    """Its place in the settings, if it is there."""
+    member: str = ""
+    """The id of its member, if it is in the member table."""
+    fact: str = ""
+    """The name under which a correction applies it."""
+    question: str = ""
+    """The key of the one question for all metering points, as a table may change hundreds."""
+
+    @classmethod
+    def from_setting(
+        cls, path: tuple[str, ...], subject: Message, value: Value, since: date | None
+    ) -> Entry:
+        """Return the entry of a value in the settings."""
+        return cls(".".join(path), subject, value, since, path=path)
+
+    def get_accepted(self, timeline: Mapping[str, Value]) -> Value:
+        """Return its value in the accepted timeline."""
+        return timeline.get(self.key, {} if self.starts_empty and timeline else self.value)
 
     def get_value(self, value: Value, day: date) -> float | str | None:
         """Return what one of this entry's values says about a day."""
         if isinstance(value, int | float | str):
-            is_optional = self.has_gap and not self.fact.startswith(TARIFF)
-            return value or None if is_optional else value
+            return value or None if self.is_optional else value
         started = [first_day for first_day in value if first_day <= day]
         if not started and self.has_gap:
             return None
         return self.get_value(value[max(started, default=min(value))], day)
 
-    def is_undated_change(self, accepted: Value) -> bool:
+    def is_undated_change(self, timeline: Mapping[str, Value]) -> bool:
         """Return whether the value differs from the accepted one on days that it does not name."""
+        accepted = self.get_accepted(timeline)
         if self.since is None or self.value == accepted:
             return False
         first_named = min(list_dates(self.value), default=date.max)
@@ -73,128 +90,82 @@ class Entry(NamedTuple):
         )
 
 
-class Timeline(NamedTuple):
-    """The settings and the members, compared with the accepted timeline."""
-
-    values: dict[str, Value]
-    """The values that are accepted, or will be with the next change."""
-    undated: dict[str, Entry]
-    """The entries whose first day is missing, by key."""
-    tariffs: dict[str, TariffSteps]
-    """The prices at which the tariffs are billed."""
-    own_prices: dict[str, Entry]
-    """Members' prices whose first day is missing. `OWN_PRICES` stands for them in `undated`."""
-
-
 def list_dates(value: Value) -> list[date]:
     """Return the first days of a value's steps; a plain value has none."""
     return [] if isinstance(value, int | float | str) else list(value)
 
 
-def get_timeline(office: Office) -> Timeline:
-    """Return the timeline of the present settings and members."""
-    inputs = office.settings, read_version(office.folder)
-    latest = office.entries.results.get("timeline")
-    if latest is None or latest[0] != inputs:
-        latest = office.entries.results["timeline"] = inputs, _compare(office)
-    timeline: Timeline = latest[1]
-    return timeline
-
-
 def get_tariffs(office: Office) -> Mapping[str, TariffSteps]:
     """Return the prices at which the tariffs are billed, or would be by a plan."""
-    planned = office.planned_tariffs
-    return get_timeline(office).tariffs if planned is None else planned
+    if office.planned_tariffs is not None:
+        return office.planned_tariffs
+    inputs = office.settings, read_version(office.folder)
+    latest = office.entries.results.get("billed_tariffs")
+    if latest is None or latest[0] != inputs:
+        latest = office.entries.results["billed_tariffs"] = inputs, _compute_tariffs(office)
+    tariffs: Mapping[str, TariffSteps] = latest[1]
+    return tariffs
 
 
-def _compare(office: Office) -> Timeline:
-    accepted, stored = read_timeline(office.folder), read_stored_tariffs(office.folder)
-    timeline = Timeline({}, {}, convert_tariffs(office.settings.tariffs), {})
-    periods = list(map(office.settings.days_of, office.issued_periods()))
-    for entry in _list_entries(office):
-        is_tariff = entry.fact.startswith(TARIFF)
-        # Members have paid the common price for a tariff that the settings lacked.
-        # The timeline of an earlier release has no grid prices, and then none were billed.
-        is_new = is_tariff or (entry.path[:1] == ("prices",) and entry.path[-1] in GRID_SUBJECTS)
-        old = accepted.get(entry.key, {} if is_new and accepted else entry.value)
-        undated = timeline.own_prices if entry.fact.startswith(MEMBER) else timeline.undated
-        if entry.is_undated_change(old):
-            undated[entry.key] = entry
-        timeline.values[entry.key] = old if entry.key in undated else entry.value
-        if is_tariff and accepted and entry.since:
-            name = entry.path[-1]
-            steps, billed = timeline.tariffs.get(name, ()), stored.get(name, ())
-            for first_day, last_day in periods:
-                steps = replace_days(steps, billed, first_day, last_day)
-            timeline.tariffs[name] = billed if entry.key in timeline.undated else steps
-    if timeline.own_prices:  # A table may change hundreds at once, which is one question.
-        first, *others = timeline.own_prices.values()
-        more = Message(
-            "and of {count} other point", "and of {count} other points", count=len(others)
+def _compute_tariffs(office: Office) -> dict[str, TariffSteps]:
+    """Return the settings' tariffs, without their undated changes and those of invoiced days."""
+    accepted = read_timeline(office.folder)
+    tariffs = convert_tariffs(office.settings.tariffs)
+    for name, entry in list_tariff_entries(office).items():
+        if accepted and entry.since:
+            steps = tariffs.get(name, ())
+            billed = read_stored_tariffs(office.folder).get(name, ())
+            for period in office.issued_periods():
+                steps = replace_days(steps, billed, *office.settings.days_of(period))
+            tariffs[name] = billed if entry.is_undated_change(accepted) else steps
+    return tariffs
+
+
+def list_tariff_entries(office: Office) -> dict[str, Entry]:
+    """Return by name the entry of each tariff that the settings or a member have."""
+    settings = office.settings
+    days = list(filter(settings.bills_own_prices, office.entries.days))
+    people = (person for person in read_people(office.folder) if not person.is_forgotten)
+    holdings = [item for person in people for item in person.member.holdings if item.tariff]
+    entries = {}
+    for name in dict.fromkeys([*settings.tariffs, *(item.tariff for item in holdings)]):
+        since = find_since(days, find_start(item for item in holdings if item.tariff == name))
+        subject = Message("Tariff “{name}”", name=name)
+        entry = Entry.from_setting(
+            ("tariffs", name), subject, settings.tariffs.get(name, {}), since
         )
-        subject = join_messages(", ", first.subject, more if others else "")
-        timeline.undated[OWN_PRICES] = first._replace(key=OWN_PRICES, subject=subject)
-        timeline.values[OWN_PRICES] = timeline.values[first.key]
-    return timeline
+        # Members have paid the common price for a tariff that the settings lacked.
+        entries[name] = entry._replace(has_gap=True, starts_empty=True)
+    return entries
 
 
-def _list_entries(office: Office) -> Iterator[Entry]:
-    settings, days = office.settings, list(office.entries.days)
-    priced = list(filter(settings.bills_own_prices, days))
-    people = [person for person in read_people(office.folder) if not person.is_forgotten]
-
-    def build(
-        path: tuple[str, ...], fact: str, subject: Message, value: Value, since: date | None
-    ) -> Entry:
-        has_gap = fact == FEES or fact.startswith(TARIFF) or path[-1] in GRID_SUBJECTS
-        return Entry(".".join(path), path, fact, subject, value, since, has_gap)
-
-    prices, first_day, first_priced = settings.prices, _find_first(days), _find_first(priced)
-    subject = Message("Price for consumers")
-    yield build(("prices", "shared"), PRICES, subject, prices.shared, first_priced)
-    subject = Message("Price for producers")
-    yield build(("prices", "delivered"), PRICES, subject, prices.delivered, first_priced)
+def list_price_entries(office: Office) -> Iterator[Entry]:
+    """Yield the entries of the common prices, and those of the time windows."""
+    prices = office.settings.prices
+    days = list(filter(office.settings.bills_own_prices, office.entries.days))
+    since = find_since(days)
+    build = Entry.from_setting
+    yield build(("prices", "shared"), Message("Price for consumers"), prices.shared, since)
+    yield build(("prices", "delivered"), Message("Price for producers"), prices.delivered, since)
     for name, subject in GRID_SUBJECTS.items():
-        yield build(("prices", name), PRICES, subject, getattr(prices, name), first_priced)
-    for key, timed in settings.time_of_day.items():
+        entry = build(("prices", name), subject, getattr(prices, name), since)
+        # The timeline of an earlier release has no grid prices, and then none were billed.
+        yield entry._replace(has_gap=True, is_optional=True, starts_empty=True)
+    for key, timed in office.settings.time_of_day.items():
         subject = Message("Price for producers in “{name}”", name=timed.label)
-        since = _find_first(priced, min(timed.shared))
-        yield build(("time_of_day", key, "delivered"), PRICES, subject, timed.delivered, since)
+        since = find_since(days, min(timed.shared))
+        yield build(("time_of_day", key, "delivered"), subject, timed.delivered, since)
         for name, label in GRID_SUBJECTS.items():
             subject = Message("{price} in “{name}”", price=label, name=timed.label)
-            yield build(("time_of_day", key, name), PRICES, subject, getattr(timed, name), since)
-    subject = Message("Monthly fee")
-    yield build(("prices", "fee_per_month"), FEES, subject, prices.fee_per_month, first_day)
-    yield build(("vat",), VAT, Message("VAT of the community"), settings.vat, first_day)
-    holdings = [item for person in people for item in person.member.holdings if item.tariff]
-    for name in dict.fromkeys([*settings.tariffs, *(item.tariff for item in holdings)]):
-        since = _find_first(priced, _find_start(item for item in holdings if item.tariff == name))
-        subject, price = Message("Tariff “{name}”", name=name), settings.tariffs.get(name, {})
-        yield build(("tariffs", name), f"{TARIFF}{name}", subject, price, since)
-    group_fees = [min(fee.amount) for fee in settings.fees.values() if fee.group]
-    # No group is on the ledger, so it needs a first day only once a fee for a group is invoiced.
-    invoiced = sorted(day for name in office.issued_periods() for day in settings.days_of(name))
-    for person in people if group_fees else ():
-        member, key = person.member, f"{GROUP}{person.id}"
-        since = _find_first(invoiced, max(min(group_fees), _find_start(member.holdings)))
-        subject = Message("Fee group of {name}", name=member.name)
-        yield Entry(key, (), key, subject, member.group_timeline, since)
-    for person in people:
-        member, key = person.member, f"{VAT}:{person.id}"
-        # A buyer's status matters only for the reverse charge, which sharing does not have.
-        start = _find_start(h for h in member.holdings if h.gives or not priced)
-        subject = Message("VAT of {name}", name=member.name)
-        yield Entry(key, (), key, subject, member.vat_timeline, _find_first(days, start))
-        subject, fact = Message("Price of {name}", name=member.name), f"{MEMBER}{person.id}"
-        for key, rows in group_rows(person).items():
-            since = _find_first(priced, rows[0].first_day)
-            yield Entry(key, (), fact, subject, list_prices(rows), since, until=rows[-1].last_day)
+            entry = build(("time_of_day", key, name), subject, getattr(timed, name), since)
+            yield entry._replace(has_gap=True, is_optional=True)
 
 
-def _find_start(holdings: Iterable[Holding]) -> date:
+def find_start(holdings: Iterable[Holding]) -> date:
+    """Return the first day of some holdings, or the latest date if there are none."""
     return min((holding.first_day for holding in holdings), default=date.max)
 
 
-def _find_first(days: list[date], start: date = FIRST_DATE) -> date | None:
+def find_since(days: list[date], start: date = FIRST_DATE) -> date | None:
     """Return the later of `start` and the first settled day, or None if it is after the last."""
     return max(days[0], start) if days and start <= days[-1] else None

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import date, timedelta
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.ended_holdings import EndedHoldings, read_ended_holdings
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.member_types import key_of
 from gridpact.community.membership.terms import split_by_tariff
 from gridpact.community.membership.timeline import get_tariffs
-from gridpact.community.tariffs.prices import cents_text
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 if TYPE_CHECKING:
@@ -22,6 +21,17 @@ if TYPE_CHECKING:
     from gridpact.community.periods.billing import Kind
 
 _DAY = timedelta(days=1)
+
+
+class HeldPoint(NamedTuple):
+    """A metering point with its tariff or its own price. Stored answers have these fields."""
+
+    point: str
+    tariff: str
+    price_micro_per_kwh: int | None
+
+
+_PointSides = tuple[tuple[HeldPoint, ...], tuple[HeldPoint, ...]]
 
 
 def clip_holdings(
@@ -61,15 +71,15 @@ def plan_records(
         person.id: complete_record(office, stored.get(person.id), old, days[-1])
         for person in people
         if (old := before.get(person.id, ())) != (new := person.member.holdings)
-        and any(describe_points(old, day) != describe_points(new, day) for day in days)
+        and any(list_held_points(old, day) != list_held_points(new, day) for day in days)
     }
 
 
 def compare_holdings(
     records: Mapping[str, EndedHoldings], people: Iterable[Person], days: Sequence[date]
-) -> dict[str, dict[date, tuple[str, str]]]:
+) -> dict[str, dict[date, _PointSides]]:
     """Return the billed and the present metering points that differ, by member and ended day."""
-    differences: dict[str, dict[date, tuple[str, str]]] = {}
+    differences: dict[str, dict[date, _PointSides]] = {}
     present = {person.id: person.member.holdings for person in people if person.id in records}
     for day in days if present else ():
         billed = {member: select_held(records[member].billed, day) for member in present}
@@ -77,9 +87,9 @@ def compare_holdings(
         points = {key_of(holding.point) for holdings in billed.values() for holding in holdings}
         for member, holdings in present.items():
             own = [holding for holding in holdings if key_of(holding.point) in points]
-            texts = describe_points(billed[member], day), describe_points(own, day)
-            if day <= records[member].last_day and texts[0] != texts[1]:
-                differences.setdefault(member, {})[day] = texts
+            sides = list_held_points(billed[member], day), list_held_points(own, day)
+            if day <= records[member].last_day and sides[0] != sides[1]:
+                differences.setdefault(member, {})[day] = sides
     return differences
 
 
@@ -106,11 +116,11 @@ def list_changed_kinds(old: Iterable[Holding], new: Iterable[Holding], day: date
     return {kind for kind, differs in sides.items() if differs}
 
 
-def describe_points(holdings: Iterable[Holding], day: date) -> str:
-    """Write a day's metering points, each with its own price or its tariff."""
-    texts = []
+def list_held_points(holdings: Iterable[Holding], day: date) -> tuple[HeldPoint, ...]:
+    """Return a day's metering points in order."""
+    points = []
     for holding in select_held(holdings, day):
-        price, point = holding.price_micro_per_kwh, key_of(holding.point).upper()
-        terms = holding.tariff if price is None else f"{cents_text(price)} ct/kWh"
-        texts.append(f"{point} ({terms})" if terms else point)
-    return ", ".join(sorted(texts)) or "-"
+        price = holding.price_micro_per_kwh
+        tariff = holding.tariff if price is None else ""
+        points.append(HeldPoint(key_of(holding.point), tariff, price))
+    return tuple(sorted(points, key=lambda p: (p.point, p.tariff, p.price_micro_per_kwh or 0)))

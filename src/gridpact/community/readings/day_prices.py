@@ -7,7 +7,8 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing_calendar import parse_first_day
-from gridpact.community.database.period_facts import PRICES, read_period_facts
+from gridpact.community.database.answers import encode_by_day
+from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.ledger_days import settled_day, settled_grid_prices, settled_windows
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.tariffs.time_of_day import plan_grid_prices, plan_windows
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class DayPrices(CommonPrices):
-    """A day's common prices, with the text by which stored answers recognise them."""
+    """A day's common prices, whose text is their released notation."""
 
     __slots__ = ()
 
@@ -85,10 +86,16 @@ def describe_by_day(values: Iterable[tuple[date, object]]) -> str:
     return "; ".join(f"{day}: {value}" if len(runs) > 1 else str(value) for day, value in runs)
 
 
-def describe_present_prices(office: Office, period: str) -> str:
-    """Write the settings' prices for a period, so that a later edit can be noticed."""
+def list_present_prices(office: Office, period: str) -> dict[date, DayPrices]:
+    """Return the settings' prices for a period, so that a later edit can be noticed."""
     days = filter(office.settings.has_own_prices, days_between(*office.settings.days_of(period)))
-    return describe_by_day((day, get_present_prices(office, day)) for day in days)
+    return {day: get_present_prices(office, day) for day in days}
+
+
+def _are_present_prices(office: Office, period: str, stored: str | None) -> bool:
+    prices = list_present_prices(office, period)
+    # Up to version 0.4.0, they were stored as text.
+    return stored in (encode_by_day(prices), describe_by_day(prices.items()))
 
 
 class PriceRule:
@@ -106,7 +113,7 @@ class PriceRule:
             period
             for period, facts in self._facts.items()
             if facts.cancelled
-            and facts.cancelled.earlier_edits.get(PRICES) != describe_present_prices(office, period)
+            and not _are_present_prices(office, period, facts.cancelled.earlier_prices)
         }
 
     def get_billed(self, day: date) -> DayPrices | None:

@@ -7,24 +7,20 @@ from dataclasses import dataclass, field
 from datetime import date
 from functools import cache, partial
 from itertools import filterfalse, groupby, product
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from msgspec.structs import replace
-
-from gridpact.community.database.ended_holdings import EndedHoldings, read_ended_holdings
+from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.manual_rows import ManualRow
-from gridpact.community.database.period_facts import MEMBER, PRICES, TARIFF, PeriodFacts
+from gridpact.community.facts.base import Adoption
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.timeline import get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
-from gridpact.community.periods.differences import adopt_settings, find_price_changes
 from gridpact.community.periods.documents import ENERGY_KINDS
 from gridpact.community.periods.ended_amounts import EndedAmounts, EndedTerms, compare_terms
 from gridpact.community.periods.ended_holdings import (
-    adopt_holdings,
     complete_record,
     list_changed_kinds,
 )
@@ -33,7 +29,6 @@ from gridpact.community.periods.series import Series
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import simulate
-from gridpact.community.tariffs.steps import convert_tariffs, replace_days
 from gridpact.community.views.corrections import iterate_adjustments, iterate_waiting_energy
 from gridpact.core.text.translation import DayRange, Message, Translator
 from gridpact.core.units import NANO_PER_CENT, PERMILLE, floor_divide
@@ -42,9 +37,9 @@ from gridpact.ledger.days.types import MemberDay, member_day_key
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office, Task
     from gridpact.community.periods.billing import Kind
-    from gridpact.community.periods.differences import Difference
     from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.tariffs.steps import TariffSteps
 
@@ -89,14 +84,11 @@ class MissingAmount(NamedTuple):
 
 
 @dataclass
-class CorrectionPlan:
+class CorrectionPlan(Adoption):
     """Everything that billing some differences changes."""
 
-    differences: Mapping[str, Sequence[Difference]]
+    differences: Mapping[str, Sequence[Difference[Any]]]
     """The differences by period."""
-    facts: dict[str, PeriodFacts] = field(default_factory=dict)
-    tariffs: dict[str, TariffSteps] = field(default_factory=dict)
-    holdings: dict[str, EndedHoldings] = field(default_factory=dict)
     enrolment: list[Task] = field(default_factory=list)
     settlement: list[Task] = field(default_factory=list)
     waiting: dict[date, list[str]] = field(default_factory=dict)
@@ -106,16 +98,23 @@ class CorrectionPlan:
     missing: list[MissingAmount] = field(default_factory=list)
     amounts: list[Amount] = field(default_factory=list)
 
-    def select(self, prefix: str) -> Iterator[tuple[str, str]]:
-        """Yield each period and the rest of the name of the facts that begin with a prefix."""
-        for period, items in self.differences.items():
-            facts = (item.fact for item in items if item.fact.startswith(prefix))
-            yield from ((period, fact.removeprefix(prefix)) for fact in facts)
+    @property
+    def leaves_out_open_days(self) -> bool:
+        """Whether a change has corrected open days already, which the amounts do not include."""
+        return any(item.kind.covers_only_ended_days for item in self.list_differences())
+
+    def list_differences(self) -> list[Difference[Any]]:
+        """Return the differences of all periods."""
+        return [item for items in self.differences.values() for item in items]
+
+    def merge_tariffs(self, office: Office) -> dict[str, TariffSteps]:
+        """Return all tariffs as they are billed after the correction."""
+        return {**get_tariffs(office), **self.tariffs}
 
 
 def plan_correction(
     office: Office,
-    differences: Mapping[str, Sequence[Difference]],
+    differences: Mapping[str, Sequence[Difference[Any]]],
     today: date,
     entered: Mapping[str, int] | None = None,
 ) -> CorrectionPlan:
@@ -124,19 +123,13 @@ def plan_correction(
     Args:
         entered: net amounts in cents, by the key of a `MissingAmount`.
     """
-    plan = CorrectionPlan(differences, tariffs=dict(get_tariffs(office)))
+    plan = CorrectionPlan(differences)
     before, after = get_mode(office).read_facts(), get_mode(office).read_facts()
-    for period in differences.keys() & before.closed.keys():
-        names = [item.fact for item in differences[period]]
-        plan.facts[period] = adopt_settings(before, period, names, today)
-    for period, _ in plan.select(MEMBER):  # Fees follow a handover too.
-        plan.facts[period] = replace(plan.facts[period], are_fees_final=False)
-    present = convert_tariffs(office.settings.tariffs)
-    for period, name in plan.select(TARIFF):
-        days = office.settings.days_of(period)
-        plan.tariffs[name] = replace_days(plan.tariffs[name], present.get(name, ()), *days)
+    plan.facts = {period: before.get(period) for period in differences if period in before.closed}
+    for item in plan.list_differences():
+        item.kind.adopt(plan, before, item, today)
     energy = _plan_open_days(office, plan)
-    ended = _plan_ended_days(office, plan, before)
+    ended = _compare_ended_days(office, plan, before)
     after.changed |= plan.facts
     after.ended_holdings = after.ended_holdings | plan.holdings
     _plan_rows(plan, after, ended, entered or {})
@@ -150,13 +143,11 @@ def plan_correction(
 def _plan_open_days(office: Office, plan: CorrectionPlan) -> Counter[tuple[Series, date]]:
     """Plan the transactions for the days that have not ended, and return their net amounts."""
     people, open_days = read_people(office.folder), office.open_days()
-    periods = [period for period, _ in plan.select(PRICES)]
-    days = {day for period in periods for day in find_price_changes(office, period)}
-    if any(plan.select(TARIFF)):
-        plan.enrolment = plan_enrolment(office.with_tariffs(plan.tariffs), people)
+    if plan.tariffs:
+        plan.enrolment = plan_enrolment(office.with_tariffs(plan.merge_tariffs(office)), people)
     # New terms also bring the tariffs that wait for days which are not invoiced.
-    days = set(open_days) if plan.enrolment else days.intersection(open_days)
-    rule = PriceRule(office, periods)
+    days = set(open_days) if plan.enrolment else plan.prices.keys() & open_days
+    rule = PriceRule(office, set(map(office.settings.period, plan.prices)))
     plan.settlement, plan.waiting = plan_settlement(office, people, days, {}, rule)
     amounts: Counter[tuple[Series, date]] = Counter()
     if not (days := {day for day in days if office.settings.period(day) in plan.differences}):
@@ -175,36 +166,24 @@ def _plan_open_days(office: Office, plan: CorrectionPlan) -> Counter[tuple[Serie
     return amounts
 
 
-def _plan_ended_days(office: Office, plan: CorrectionPlan, facts: BillingFacts) -> EndedAmounts:
-    """Plan the records of the days that have ended, and return their amounts."""
+def _compare_ended_days(office: Office, plan: CorrectionPlan, facts: BillingFacts) -> EndedAmounts:
+    """Return the amounts that a plan changes on the days that have ended."""
     settings, ended = office.settings, list_ended_days(office)
-    periods = {period for prefix in (PRICES, TARIFF, MEMBER) for period, _ in plan.select(prefix)}
+    periods = {item.period for item in plan.list_differences() if item.kind.is_energy}
     if not (days := [day for day in ended if settings.period(day) in periods]):
         return EndedAmounts(Counter(), set())
     rule, stored = PriceRule(office), read_ended_holdings(office.folder)
     priced = filter(settings.bills_own_prices, days)
     old_prices = {day: prices for day in priced if (prices := rule.get_billed(day))}
-    new_prices = dict(old_prices)
-    for period, _ in plan.select(PRICES):
-        changes = find_price_changes(office, period)
-        corrected = {day: changes[day][1] for day in days if day in changes}
-        new_prices |= corrected
-        if corrected:
-            recorded = plan.facts[period]
-            plan.facts[period] = replace(recorded, ended_prices=recorded.ended_prices | corrected)
+    new_prices = {day: plan.prices.get(day, prices) for day, prices in old_prices.items()}
     present = {member: person.member.holdings for member, person in facts.people.items()}
     old = {m: complete_record(office, stored.get(m), present[m], ended[-1]) for m in present}
-    names = {name for _, name in plan.select(TARIFF)}
-    plan.holdings = {m: old[m] for m in old if any(h.tariff in names for h in old[m].billed)}
-    for period, member in plan.select(MEMBER):
-        record = plan.holdings.get(member, old[member])
-        plan.holdings[member] = adopt_holdings(record, present[member], *settings.days_of(period))
     new = old | plan.holdings
     amounts = compare_terms(
         office,
         {member: record.settled for member, record in old.items()},
         EndedTerms({m: old[m].billed for m in old}, get_tariffs(office), old_prices),
-        EndedTerms({m: new[m].billed for m in new}, plan.tariffs, new_prices),
+        EndedTerms({m: new[m].billed for m in new}, plan.merge_tariffs(office), new_prices),
     )
     # A market's amounts belong to a member's orders, and not to a metering point.
     for day, member in product(filterfalse(settings.has_own_prices, days), plan.holdings):

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from itertools import product
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.community.bill_items import get_day, get_energy_wh
+from gridpact.community.facts import differences
 from gridpact.community.invoicing.types import round_to_cents
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods import differences
 from gridpact.community.periods.agreed_fees import get_configured_fees
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import ENERGY_KINDS, KINDS
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
     from datetime import date
 
+    from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office
     from gridpact.community.periods.billing import Kind, Row
 
@@ -42,7 +43,7 @@ class PendingCorrection(NamedTuple):
     """The number of a row that a person has added, and can withdraw."""
 
 
-def list_differences(office: Office, period: str) -> list[differences.Difference]:
+def list_differences(office: Office, period: str) -> list[Difference[Any]]:
     """Return the settings that differ from those with which a period was settled or invoiced."""
     office.settings.days_of(period)  # This rejects an invalid name.
     facts = get_mode(office).read_facts()

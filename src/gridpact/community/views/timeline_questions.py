@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from datetime import date
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gridpact.community.database.period_facts import MEMBER
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.database.versions import read_version
+from gridpact.community.facts.differences import find_differences
+from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.timeline import OWN_PRICES, get_timeline, list_dates
+from gridpact.community.membership.timeline import list_dates
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
-from gridpact.community.periods.open_differences import find_differences
 from gridpact.community.question_types import Question
 from gridpact.community.readings.day_prices import describe_by_day
 from gridpact.community.views.correction_plan import CorrectionPlan, plan_correction
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from gridpact.community.database.timeline import Value
+    from gridpact.community.facts.base import Difference
     from gridpact.community.membership.timeline import Entry
     from gridpact.community.office import Office
-    from gridpact.community.periods.differences import Difference
 
 CORRECTION, FIRST_DAY = "correction", "first-day:"
 """The id of the question about differences, and the prefix of those about first days."""
@@ -68,7 +68,7 @@ def list_undated_changes(office: Office) -> list[UndatedChange]:
     ]
 
 
-def list_open_differences(office: Office) -> dict[str, list[Difference]]:
+def list_open_differences(office: Office) -> dict[str, list[Difference[Any]]]:
     """Return the differences of the question, by period.
 
     There are none while a first day is missing, since that decides which periods differ. A folder
@@ -100,7 +100,7 @@ def list_first_day_questions(office: Office) -> list[Question]:
             accepted=_write_steps(change.accepted),
             present=_write_steps(change.present),
         )
-        note = [OWN_PRICE_NOTE] if change.key == OWN_PRICES else []
+        note = [OWN_PRICE_NOTE] if change.entry.question else []
         command = command_line("answer", office.folder, name, change.first_day or "YYYY-MM-DD")
         message = join_messages(" ", text, *note, f"Answer with `{command}`.").in_browser(
             Message(
@@ -112,7 +112,7 @@ def list_first_day_questions(office: Office) -> list[Question]:
 
 
 def describe_differences(
-    office: Office, differences: Mapping[str, Sequence[Difference]]
+    office: Office, differences: Mapping[str, Sequence[Difference[Any]]]
 ) -> Iterator[Message]:
     """Describe each difference once for the consecutive periods that have it."""
     for change in list_value_changes(office.settings, differences):
@@ -147,7 +147,7 @@ def describe_totals(office: Office, plan: CorrectionPlan) -> Iterator[Message]:
                     "Credit notes of {members}: {amount} too high.", members=members, amount=amount
                 ),
             }[kind, cents > 0]
-    if any(plan.select(MEMBER)):
+    if plan.leaves_out_open_days:
         yield ENDED_DAYS_ONLY
     if count := len(plan.missing):
         yield Message(
@@ -179,7 +179,9 @@ def _ask_about_differences(office: Office) -> Iterator[Question]:
     yield Question(CORRECTION, Finding("invoiced_differently", Level.WARNING, message))
 
 
-def _list_totals(office: Office, differences: Mapping[str, Sequence[Difference]]) -> list[Message]:
+def _list_totals(
+    office: Office, differences: Mapping[str, Sequence[Difference[Any]]]
+) -> list[Message]:
     """Return the totals, unless calculating them would hold up every status and overview."""
     spans = map(office.settings.days_of, differences)
     days = sum((last_day - first_day).days + 1 for first_day, last_day in spans)
@@ -192,7 +194,7 @@ def _list_totals(office: Office, differences: Mapping[str, Sequence[Difference]]
     return list(describe_totals(office, plan_correction(office, differences, date.max)))
 
 
-def _summarize(office: Office, differences: Mapping[str, Sequence[Difference]]) -> Message:
+def _summarize(office: Office, differences: Mapping[str, Sequence[Difference[Any]]]) -> Message:
     """Name the values and the periods in one line, for a list that links to the details."""
     changes = list_value_changes(office.settings, differences)
     subjects = list(dict.fromkeys(change.subject for change in changes))

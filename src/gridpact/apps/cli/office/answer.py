@@ -64,7 +64,7 @@ def _choose_action(question: str, reply: str, reason: str, amounts: list[str]) -
     from gridpact.community.actions.questions import LeaveAsItIs
     from gridpact.community.actions.timeline import SetFirstDay
     from gridpact.community.database.answers import LEAVE
-    from gridpact.community.periods.open_differences import BILL
+    from gridpact.community.facts.differences import BILL
     from gridpact.community.views.timeline_questions import CORRECTION, FIRST_DAY
 
     if (question, reply) == (CORRECTION, BILL):

@@ -11,10 +11,10 @@ from gridpact.community.actions.issuance.issue import issue_bills, plan_issue
 from gridpact.community.actions.issuance.receivables import prepare_cancellation
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.year_lock import require_open_year
+from gridpact.community.facts.replacements import record_cancellation
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.approvals import has_limit, require_approval
 from gridpact.community.periods.design import apply_design, read_design
-from gridpact.community.periods.differences import record_cancellation
 from gridpact.community.periods.issue_log import (
     DOCUMENTS,
     Numbering,

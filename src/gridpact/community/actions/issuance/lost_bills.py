@@ -23,11 +23,11 @@ from gridpact.community.billing_calendar import parse_first_day
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import ClosedBill, select_skipped_serials
 from gridpact.community.database.ledger_bills import LedgerBills
+from gridpact.community.facts.replacements import record_cancellation
 from gridpact.community.invoicing.references import format_number, make_reference
 from gridpact.community.invoicing.types import SetOff
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.differences import record_cancellation
 from gridpact.community.periods.issue_log import name_bill, read_bills, read_closed_bills
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.core.codec import decode

@@ -9,16 +9,16 @@ from msgspec.structs import replace
 from gridpact.community.database.answers import read_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import save_period_facts
+from gridpact.community.facts.differences import is_left, list_differences
+from gridpact.community.facts.replacements import adopt_later_edits, split_differences
 from gridpact.community.findings import Finding, Level
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
-from gridpact.community.periods.differences import adopt_settings, compare_prices, split_differences
 from gridpact.community.periods.facts import BillingFacts
 from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.open_differences import is_left
 from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, join_messages
 
@@ -35,9 +35,7 @@ def plan_facts(office: Office, period: str, issue_date: date) -> BillingFacts:
     if period not in facts.closed:
         facts.changed[period] = facts.get_present(period)
     elif facts.get(period).cancelled:
-        adopted, _ = split_differences(facts, period)
-        corrected = adopt_settings(facts, period, [item.fact for item in adopted], issue_date)
-        facts.changed[period] = replace(corrected, cancelled=None)
+        facts.changed[period] = adopt_later_edits(facts, period, issue_date)
     facts.list_unfinished()  # This infers the facts that an earlier release has not stored.
     return facts
 
@@ -73,9 +71,7 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
     facts = get_mode(office).read_facts()
     is_closed = period in facts.closed
     adopted, kept = (
-        split_differences(facts, period)
-        if is_closed
-        else ([], list(compare_prices(office, period)))
+        split_differences(facts, period) if is_closed else ([], list_differences(facts, period))
     )
     if not is_closed or any(name == period for _, name in facts.unreplaced):
         yield from check_fees(office, period)
@@ -91,7 +87,7 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
         )
         yield Finding("setting_adopted", Level.CONFIRM, text)
     answers = read_answers(office.folder)
-    for item in (item for item in kept if not is_left(answers, period, item)):
+    for item in (item for item in kept if not is_left(answers, item)):
         text = Message(
             "{subject}: {billed} when this period was settled or invoiced, and {present} now. "
             "The documents use {billed}.",

@@ -16,6 +16,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.ended_holdings import read_ended_holdings, save_ended_holdings
 from gridpact.community.database.members import save_members
 from gridpact.community.database.timeline import save_tariffs
+from gridpact.community.facts.differences import correct_open_tariffs
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.membership.changes import describe_differences, warn_about_past_days
 from gridpact.community.membership.column_mapping import read_mappings, remember_mapping
@@ -34,7 +35,6 @@ from gridpact.community.periods.ended_holdings import (
     plan_records,
 )
 from gridpact.community.periods.issue_log import read_closed_bills, require_issued
-from gridpact.community.periods.open_differences import correct_open_tariffs
 from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
 from gridpact.community.readings.settlement import plan_settlement

@@ -21,9 +21,9 @@ from gridpact.community.actions.differences import AnswerDifferences, check_plan
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.timeline import SetFirstDay
+from gridpact.community.facts.differences import find_differences
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.open_differences import find_differences
 from gridpact.community.views.correction_plan import plan_correction
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.timeline_questions import ENDED_DAYS_ONLY, list_open_differences
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from gridpact.community.actions.types import ActionOutcome
+    from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office
-    from gridpact.community.periods.differences import Difference
     from gridpact.community.views.value_changes import ValueChange
 
 _AMOUNT = "net:"
@@ -127,7 +127,7 @@ def correct_period(request: WebRequest, name: FromPath[str]) -> Redirect:
     settings = get_context(request).community.read().office.settings
     settings.days_of(name)  # This rejects an invalid name.
 
-    def present(outcome: ActionOutcome[list[Difference]]) -> JobResult:
+    def present(outcome: ActionOutcome[list[Difference[Any]]]) -> JobResult:
         summary = Message("The next documents bill the difference.")
         return JobResult(summary, findings=outcome.findings)
 
@@ -230,7 +230,7 @@ def _preview_answer(request: WebRequest, office: Office) -> dict[str, Any]:
 
 
 def _list_rows(
-    office: Office, differences: Mapping[str, Sequence[Difference]]
+    office: Office, differences: Mapping[str, Sequence[Difference[Any]]]
 ) -> list[tuple[str, str, list[ValueChange]]]:
     """Return the period, the fact and the changed values of each difference."""
     return [

@@ -7,7 +7,6 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.charts.plot import Plot, Point
-from gridpact.community.database.period_facts import PRICES
 from gridpact.community.tariffs.prices import GRID_KEYS, get_grid_price, get_price, steps_of
 from gridpact.community.tariffs.steps import get_tariff_price
 from gridpact.energy.tables.calendar import days_between
@@ -76,7 +75,7 @@ def _list_prices(
     settings: Settings, key: tuple[str, ...], days: Sequence[date]
 ) -> Iterator[tuple[date, int]]:
     table, name = key
-    if table == PRICES:
+    if table == "prices":
         read = get_grid_price if name in GRID_KEYS else get_price
         yield from ((day, read(getattr(settings.prices, name), day)) for day in days)
         return

@@ -1,0 +1,62 @@
+"""The entries of all kinds of fact, compared with the accepted timeline."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.database.timeline import read_timeline
+from gridpact.community.database.versions import read_version
+from gridpact.community.facts.base import Scope
+from gridpact.community.facts.kinds import KINDS
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.timeline import Entry
+from gridpact.core.text.translation import Message, join_messages
+
+if TYPE_CHECKING:
+    from gridpact.community.database.timeline import Value
+    from gridpact.community.office import Office
+
+
+class Timeline(NamedTuple):
+    """The settings and the members, compared with the accepted timeline."""
+
+    values: dict[str, Value]
+    """The values that are accepted, or will be with the next change."""
+    undated: dict[str, Entry]
+    """The entries whose first day is missing, by key."""
+    rows: dict[str, dict[str, Entry]]
+    """Undated entries of metering points, by the question that stands for them in `undated`."""
+
+
+def get_timeline(office: Office) -> Timeline:
+    """Return the timeline of the present settings and members."""
+    inputs = office.settings, read_version(office.folder)
+    latest = office.entries.results.get("timeline")
+    if latest is None or latest[0] != inputs:
+        latest = office.entries.results["timeline"] = inputs, _compare(office)
+    timeline: Timeline = latest[1]
+    return timeline
+
+
+def _compare(office: Office) -> Timeline:
+    accepted = read_timeline(office.folder)
+    people = [person for person in read_people(office.folder) if not person.is_forgotten]
+    days = list(office.entries.days)
+    scope = Scope(office, people, days, list(filter(office.settings.bills_own_prices, days)))
+    timeline = Timeline({}, {}, {})
+    for entry in (entry for kind in KINDS for entry in kind.list_entries(scope)):
+        is_undated = entry.is_undated_change(accepted)
+        timeline.values[entry.key] = entry.get_accepted(accepted) if is_undated else entry.value
+        if is_undated and entry.question:
+            timeline.rows.setdefault(entry.question, {})[entry.key] = entry
+        elif is_undated:
+            timeline.undated[entry.key] = entry
+    for question, entries in timeline.rows.items():
+        first, *others = entries.values()
+        more = Message(
+            "and of {count} other point", "and of {count} other points", count=len(others)
+        )
+        subject = join_messages(", ", first.subject, more if others else "")
+        timeline.undated[question] = first._replace(key=question, subject=subject)
+        timeline.values[question] = timeline.values[first.key]
+    return timeline
