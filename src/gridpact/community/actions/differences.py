@@ -201,9 +201,17 @@ def _describe_amounts(office: Office, plan: CorrectionPlan) -> Iterator[Message]
     for (_, name), cents in owed_cents.items():
         amount = Money(abs(cents) * NANO_PER_CENT, office.settings.currency)
         if cents > 0:
-            yield Message("{name} owes {amount} on the next document.", name=name, amount=amount)
+            yield Message(
+                "{name} owes {amount} on the next document, including any VAT.",
+                name=name,
+                amount=amount,
+            )
         elif cents:
-            yield Message("{name} gets {amount} on the next document.", name=name, amount=amount)
+            yield Message(
+                "{name} gets {amount} on the next document, including any VAT.",
+                name=name,
+                amount=amount,
+            )
 
 
 def _describe_entered_rows(office: Office, plan: CorrectionPlan) -> Iterator[Message]:

@@ -129,7 +129,11 @@ class AddManualRow(Action[ManualRow, int]):
         else:
             with write_database(office.folder) as db:
                 number = insert_manual_row(db, preview)
-        summary = Message("Row {number} will be on the member's next document.", number=str(number))
+        summary = Message(
+            "Row {number} will be on the member's next document, with {amount} before VAT.",
+            number=str(number),
+            amount=Money(preview.cents * NANO_PER_CENT, office.settings.currency),
+        )
         return ActionOutcome(number, summary)
 
 

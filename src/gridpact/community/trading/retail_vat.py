@@ -39,6 +39,9 @@ def check_retail_vat(
     net = retail_micro_per_kwh or settings.prices.get_comparison(day).retail
     gross_permille = PERMILLE + rate_permille
     reduced = _STEP_MICRO * floor_divide(net * PERMILLE, gross_permille * _STEP_MICRO)
+    # A move takes the VAT off 32 cents, and adding it to 26.6666 must not show 31.9999.
+    scale = PERMILLE * _STEP_MICRO
+    gross = _STEP_MICRO * floor_divide(net * gross_permille + scale // 2, scale)
     text = Message(
         "The market's retail price of {net} ct/kWh is without VAT, so with {rate} % VAT buyers "
         "pay up to {gross}. If their suppliers charge about {gross} with VAT, the price is right. "
@@ -46,7 +49,7 @@ def check_retail_vat(
         "is without VAT too.",
         net=Decimal(cents_text(net)),
         rate=Decimal(rate_permille) / 10,
-        gross=Decimal(cents_text(floor_divide(net * gross_permille, PERMILLE))),
+        gross=Decimal(cents_text(gross)),
     )
     # Only programs get this released value: as advice, it would take the VAT off twice.
     text.parameters["reduced"] = Decimal(cents_text(reduced))

@@ -46,6 +46,9 @@ def test_each_step_up_to_the_first_invoice_gives_the_price_with_vat(community, t
     assert select(community.apply(ImportMembers(table)).findings) == [("warning", "38.4")]
     assert select(check_close(community)) == [("warning", "38.4")]
     assert select(community.plan(ChangeTerms({"retail": "25"})).findings) == [("warning", "30")]
+    assert select(community.plan(ChangeTerms({"retail": "26.6666"})).findings) == [
+        ("warning", "32")
+    ]
     assert "38.4" in run("community", "status", community.folder)
     assert "38.4" in run("community", "terms", community.folder)
 

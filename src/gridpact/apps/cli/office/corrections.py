@@ -37,8 +37,8 @@ def correct(
 ) -> None:
     """Apply the present prices, fees or VAT status to one period that is settled or invoiced.
 
-    The next documents bill the difference. `answer` does this for all periods at once, and this
-    command also for one that was left as invoiced.
+    The next documents bill the difference, so it needs no `row add`. `answer` does this for all
+    periods at once, and this command also for one that was left as invoiced.
 
     Example: `gridpact community correct sonnfeld 2026-11 prices --dry-run`
     """
@@ -91,7 +91,7 @@ def add(
     member: Annotated[str, typer.Argument(help="Member's name, number or id.")],
     text: Annotated[str, typer.Argument(help="The reason, which the member reads.")],
     amount: Annotated[
-        str, typer.Option(help="Net amount. A negative one lowers the document's total.")
+        str, typer.Option(help="Amount before VAT. A negative one lowers the document's total.")
     ],
     period: Annotated[
         str, typer.Option(help="Invoiced period whose dates and VAT the row gets.")
