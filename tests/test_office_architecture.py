@@ -2,6 +2,7 @@
 
 import ast
 import re
+from importlib.resources import files
 
 import pytest
 from tests.test_architecture import list_internal_imports, read_sources
@@ -40,6 +41,12 @@ WRITERS_OUTSIDE_ACTIONS = {
 MODE_QUESTIONS_MAX = 25
 MODE_QUESTION = re.compile(r"\b(is_trading|has_contracts)\b")
 KEY_SPLIT = re.compile(r"""key\w*\.r?(split|partition)\("/"|\.split\("/"\)\[""")
+FACT_INSPECTION = re.compile(
+    r"""\bfact(\.(starts|ends|remove|r?partition|r?split)|\[| ([!=]=|(not )?in) [("{A-Z])"""
+    r"""|["'](tariff|member|group|vat):["']"""
+    r"|facts\.(?!base|descriptions|differences|kinds|replacements|timeline)\w+ import"
+)
+"""Taking a fact's name apart, comparing it with a constant, or importing a single kind."""
 
 
 def select_sources(*packages):
@@ -122,3 +129,24 @@ def test_the_office_and_the_pages_split_no_ledger_key():
         )
         == []
     )
+
+
+def test_only_the_facts_inspect_the_name_of_a_fact():
+    sources = select_sources("community", "apps")
+    sources = {name: source for name, source in sources.items() if ".facts." not in name}
+    templates = files("gridpact.apps.web").rglob("*.html")
+    sources |= {str(path): path.read_text("utf-8") for path in templates}
+    assert find_lines(FACT_INSPECTION, sources) == [], "add a method to `FactKind` instead"
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "item.fact.startswith(prefix)",
+        "entry.fact == PRICES",
+        'plan.select("member:")',
+        "from gridpact.community.facts.fees import FEES",
+    ],
+)
+def test_an_inspection_of_a_fact_is_found(line):
+    assert FACT_INSPECTION.search(line)
