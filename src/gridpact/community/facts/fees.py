@@ -66,6 +66,7 @@ class Fees(FactKind[Schedule]):
             for member in billing.people
             for is_valid in (True, False)
             for item in billing.select_fees(member, period, is_valid=is_valid)
+            if isinstance(item.line.one_off_fee, str)
         }
         billed, present = (_select_fees(schedule, invoiced, days[-1]) for schedule in schedules)
         by_day = dict.fromkeys(days, Sides[Schedule](billed, present))
