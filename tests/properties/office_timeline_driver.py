@@ -28,7 +28,6 @@ from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.timeline_questions import list_timeline_questions
-from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
 SETTINGS_TEXT = """
@@ -184,15 +183,7 @@ class TimelineSequence:
         self.apply(ImportReadings([path]))
 
     def close(self, period):
-        """Close a period. If days are stale, import the member table, as the message says."""
-        action = ClosePeriod(self.periods[period])
-        try:
-            return self.apply(action)
-        except InputError as error:
-            if {problem.code for problem in error.problems} != {"days_outdated"}:
-                raise
-            self.import_table()
-            return self.apply(action)
+        return self.apply(ClosePeriod(self.periods[period]))
 
     def accept_undated(self, period):
         """Follow a correction that has applied undated values: earlier periods stay as they are."""
@@ -407,12 +398,7 @@ class TimelineSequence:
             return
         # The drafts of the next period have the corrections that wait for a document.
         today = max(self.today, self.find_closing_day(period))
-        try:
-            bills = preview(self.office, self.periods[period], today)
-        except InputError as error:
-            if {problem.code for problem in error.problems} != {"days_outdated"}:
-                raise
-            return
+        bills = preview(self.office, self.periods[period], today)
         self.check_totals([item for bill in bills for item in bill.documents], period + 1)
 
     def check_totals(self, drafts, period_count):

@@ -13,7 +13,7 @@ from contextlib import closing
 from copy import copy
 from dataclasses import dataclass, field
 from datetime import date
-from itertools import filterfalse
+from itertools import filterfalse, groupby
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
@@ -43,7 +43,7 @@ from gridpact.core.text.translation import Message, Plain
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.trading import day_prices_key
-from gridpact.ledger.days.types import SettleDay
+from gridpact.ledger.days.types import ReportDay, SettleDay
 from gridpact.ledger.oversight.pending import list_pending_days
 from gridpact.ledger.policy.day_prices import are_prices_governed, lacks_first_prices
 from gridpact.ledger.policy.prices import PriceTable, get_agreed_prices
@@ -135,6 +135,15 @@ def send_with_shared_keys(folder: Path, written: Sequence[TransactionRequest]) -
     problems += (Problem(transaction.author.party, busy, "key_busy") for transaction in written)
     if problems:
         raise InputError(problems)
+
+
+def _split_after_terms(tasks: Sequence[Task]) -> list[Sequence[Task]]:
+    """Return the parts of a plan that must not share a block."""
+    if not any(task.kind == Kind.MEMBERSHIP for task in tasks):
+        return [tasks]
+    # Readings are accepted only for a member whose terms took effect in an earlier block.
+    stages = groupby(tasks, lambda task: isinstance(task.body, ReportDay | SettleDay))
+    return [list(stage) for _, stage in stages]
 
 
 def _describe_rejection(what: str, verdict: Verdict) -> Problem:
@@ -458,11 +467,14 @@ class Office:
     def _write_batches(
         self, tasks: Sequence[Task], key: SigningKey, progress: Callable[[int, int], None] | None
     ) -> None:
-        for first in range(0, len(tasks), AT_ONCE):
-            some = tasks[first : first + AT_ONCE]
-            self._write(some, Author(OFFICE, key.sign))
-            if progress is not None:
-                progress(first + len(some), len(tasks))
+        written = 0
+        for stage in _split_after_terms(tasks):
+            for first in range(0, len(stage), AT_ONCE):
+                some = stage[first : first + AT_ONCE]
+                self._write(some, Author(OFFICE, key.sign))
+                written += len(some)
+                if progress is not None:
+                    progress(written, len(tasks))
 
     @property
     def witness(self) -> str:

@@ -19,6 +19,7 @@ from gridpact.community.actions.issuance.cancellation import (
 )
 from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.issuance.issue import plan_issue, require_unused_numbers
+from gridpact.community.actions.issuance.outdated_days import check_outdated_days, plan_days
 from gridpact.community.actions.issuance.period_facts import check_facts
 from gridpact.community.actions.issuance.receivables import (
     check_cancelled_account,
@@ -96,6 +97,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             *check_drafts(office, self.period, bills, today),
             *check_corrected_drafts(office, self.period, bills),
             *check_missing_replacements(office, bills),
+            *check_outdated_days(office, self.period),
             *check_unknown_rows(office, bills),
             *check_late_payments(office, bills),
             *DebitForecast(office).check(bills),
@@ -105,7 +107,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             findings += check_questions(office, self.period)
             findings += [*check_billed_days(office), *check_released_days(office, self.period)]
         if has_limit(office):
-            billed, _ = project_billing(office, get_mode(office).plan_day_billing())
+            billed, _ = project_billing(office, plan_days(office, self.period))
             tasks = plan_issue(billed, self.period, bills)
             findings += check_limit(project_vat_declaration(billed), tasks)
         return Plan(

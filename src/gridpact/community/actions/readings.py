@@ -53,6 +53,7 @@ class ImportReadings(Action[Import, list[Path]]):
     """Format details that the files do not state, such as `{"unit": "wh"}`."""
     profiles: Sequence[FormatProfile] = ()
     name = "import"
+    finishes_first = True
     title = Message("Importing readings")
 
     def plan(self, office: Office, today: date) -> Plan[Import]:
@@ -84,6 +85,7 @@ class FillGaps(Action[GapFilling, None]):
     first_day: date
     last_day: date
     name = "fill-gaps"
+    finishes_first = True
     title = Message("Filling gaps")
 
     def plan(self, office: Office, today: date) -> Plan[GapFilling]:

@@ -67,24 +67,32 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
     return releases + tasks if len(tasks) > 1 else tasks
 
 
+def list_unenrolled(office: Office, people: Sequence[Person]) -> list[Person]:
+    """Return the members to whom the ledger gives other metering points or days."""
+    return [
+        person
+        for person in people
+        if set((read_terms(office, person) or _NO_TERMS).participations)
+        != set(terms_of(person, office).participations)
+    ]
+
+
 def require_enrolled(office: Office, people: Sequence[Person]) -> None:
     """Raise InputError unless the ledger gives each member the same metering points and days."""
-    for person in people:
-        stored = read_terms(office, person) or _NO_TERMS
-        if set(stored.participations) != set(terms_of(person, office).participations):
-            text = Message(
-                "The ledger lacks the latest change to {name}. Read the member table again: "
-                "{command}",
-                name=person.member.name,
-                command=command_line("members", office.folder, "FILE"),
-            ).in_browser(
-                Message(
-                    "The ledger lacks the latest change to {name}. Export the table on the "
-                    "Members page and import it again.",
-                    name=person.member.name,
-                )
+    if unenrolled := list_unenrolled(office, people):
+        name = unenrolled[0].member.name
+        text = Message(
+            "The ledger lacks the latest change to {name}. Read the member table again: {command}",
+            name=name,
+            command=command_line("members", office.folder, "FILE"),
+        ).in_browser(
+            Message(
+                "The ledger lacks the latest change to {name}. Export the table on the "
+                "Members page and import it again.",
+                name=name,
             )
-            raise build_stop("members_interrupted", [Problem(str(office.folder), text)])
+        )
+        raise build_stop("members_interrupted", [Problem(str(office.folder), text)])
 
 
 def _ignore_order(terms: Membership) -> set[object]:

@@ -13,7 +13,7 @@ from gridpact.community.ledger_trial import TrialState
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.timeline import get_tariffs
-from gridpact.community.office import MARKET, OFFICE, command_line
+from gridpact.community.office import MARKET, OFFICE
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.core.errors import Problem
@@ -63,32 +63,22 @@ def find_stale_days(
     return dict(latest[1])
 
 
+def find_last_affected_day(office: Office, period: str) -> date:
+    """Return the last day that closing a period bills or may end."""
+    # Closing an earlier period again also makes old days of later periods final.
+    return max(office.settings.days_of(name)[1] for name in {period, *office.issued_periods()})
+
+
 def require_current(office: Office, period: str) -> None:
     """Raise InputError if a day up to the end of this period or of a closed one is stale."""
-    # Closing an earlier period again also makes old days of later periods final.
-    last_day = max(office.settings.days_of(name)[1] for name in {period, *office.issued_periods()})
+    last_day = find_last_affected_day(office, period)
     stale = find_stale_days(office, read_people(office.folder), last_day)
     problems = [Problem(period, text) for text in describe_waiting_days(stale)]
-    if complete := sorted(day for day, names in stale.items() if not names):
+    if stale and not problems:
         text = Message(
-            "Members, prices or readings have changed since {first} was settled. "
-            "Read the member table again to settle it anew: {command}",
-            "Members, prices or readings have changed since {count} days were settled, starting "
-            "with {first}. Read the member table again to settle them anew: {command}",
-            count=len(complete),
-            first=complete[0],
-            command=command_line("members", office.folder, "FILE"),
-        ).in_browser(
-            Message(
-                "Members, prices or readings have changed since {first} was settled. "
-                "Export the table on the Members page and import it again to settle the "
-                "day anew.",
-                "Members, prices or readings have changed since {count} days were "
-                "settled, starting with {first}. Export the table on the Members page and "
-                "import it again to settle them anew.",
-                count=len(complete),
-                first=complete[0],
-            )
+            "Members, prices or readings have changed since {first} was settled, and the ledger "
+            "rejects its new settlement. Check the latest changes to members and prices.",
+            first=min(stale),
         )
         problems.append(Problem(period, text))
     if problems:
@@ -120,18 +110,24 @@ def simulate(office: Office, tasks: Iterable[Task]) -> tuple[TrialState, set[dat
     state.changes[WITNESS] = None
     changed_days = set()
     for task in tasks:
-        body, draft, verdict = task.body, state.draft(0), Verdict.ACCEPTED
-        payload = task.payload
-        if isinstance(payload, MarkedEnergy):
-            payload, marks = split_marks(payload)
-            if isinstance(body, ReportDay):  # in a market, a provisional value replaces no reading
-                draft.put(marks_key(body.participant, MARKET, body.day), marks)
-        if isinstance(body, ReportDay) and isinstance(payload, DayEnergy):
-            draft.put(energy_key(body.participant, MARKET, body.day), payload)
-        elif effect := rules.kinds[task.kind].effect:
-            verdict = effect(DeferredContext(rules, draft, OFFICE, b""), body, payload)
+        body, draft = task.body, state.draft(0)
+        verdict = try_task(DeferredContext(rules, draft, OFFICE, b""), task)
         # Settling a day writes nothing if the result is the stored one.
         if isinstance(body, SettleDay) and (draft.writes or verdict != Verdict.ACCEPTED):
             changed_days.add(date.fromisoformat(body.day))
         draft.commit()
     return state, changed_days
+
+
+def try_task(context: DeferredContext, task: Task) -> Verdict:
+    """Write the effect of a transaction to a draft, without signing or submitting it."""
+    body, payload, draft = task.body, task.payload, context.draft
+    if isinstance(payload, MarkedEnergy):
+        payload, marks = split_marks(payload)
+        if isinstance(body, ReportDay):  # in a market, a provisional value replaces no reading
+            draft.put(marks_key(body.participant, MARKET, body.day), marks)
+    if isinstance(body, ReportDay) and isinstance(payload, DayEnergy):
+        draft.put(energy_key(body.participant, MARKET, body.day), payload)
+    elif effect := context.rules.kinds[task.kind].effect:
+        return effect(context, body, payload)
+    return Verdict.ACCEPTED

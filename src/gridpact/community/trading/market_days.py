@@ -17,7 +17,7 @@ from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.settlement import plan_settlement, repriced_days
-from gridpact.community.readings.staleness import find_stale_days, simulate
+from gridpact.community.readings.staleness import find_stale_days, simulate, try_task
 from gridpact.community.witness_rules import get_billed_day
 from gridpact.core.model import BillLine, Phase, Verdict
 from gridpact.core.text.translation import Message
@@ -123,7 +123,7 @@ def plan_deferred_days(office: Office, pending: Sequence[Task] = ()) -> list[Tas
     if any(map(office.is_shared, office.open_days())):
         days.update(filter(office.is_shared, find_stale_days(office, people)))
     tasks = plan_settlement(office, people, days, {}).tasks if days else []
-    # An interrupted change of members must be completed first, which `close` asks for.
+    # An interrupted change of members must be completed first, which `close` does.
     if tasks and (plan_enrolment(office, people) or not all(get_billed_day(t.body) for t in tasks)):
         return []
     return tasks
@@ -132,15 +132,15 @@ def plan_deferred_days(office: Office, pending: Sequence[Task] = ()) -> list[Tas
 def project_billing(
     office: Office, tasks: Sequence[Task]
 ) -> tuple[Office, dict[str, list[BillLine]]]:
-    """Simulate a plan of `plan_day_billing`; return the resulting `Office` and bill lines."""
+    """Simulate a plan that settles or bills days; return the resulting `Office` and bill lines."""
     lines: dict[str, list[BillLine]] = defaultdict(list)
     if not tasks:
         return office, lines
     state, rules = TrialState(office.entries), rules_of(office.genesis)
     for task in tasks:
         draft = state.draft(0)
-        if effect := rules.kinds[task.kind].effect:  # It rejects a day that waits for the witness.
-            effect(DeferredContext(rules, draft, OFFICE, b""), task.body, None)
+        # The rules reject a day that waits for the witness.
+        try_task(DeferredContext(rules, draft, OFFICE, b""), task)
         for key, values in draft.records:
             lines[key] += cast("Sequence[BillLine]", values)
         draft.commit()

@@ -1,7 +1,7 @@
 """A period is called ready to bill only if `close` works."""
 
 import pytest
-from tests.support.community_folder import ADA, BOOKED, SUN, join, month
+from tests.support.community_folder import ADA, BEN, BOOKED, SUN, join, month
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, words_of
@@ -18,10 +18,9 @@ from gridpact.core.errors import InputError
 NOVEMBER = "2026-11"
 
 
-def change_days_unseen(office):
-    """Leave the database as an import of members does that is killed before the ledger."""
-    with write_database(office.folder) as db:
-        db.execute("UPDATE metering_points SET percent = 50")
+def add_unread_member(office):
+    rows = f"Ada Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Erzeugung\nBen;{BEN};Verbrauch\n"
+    join(office, f"Name;Zählpunkt;Richtung\n{rows}")
 
 
 def drop_tax_number(office):
@@ -59,7 +58,7 @@ def is_called_ready(office, client):
 @pytest.mark.parametrize(
     ("spoil", "code"),
     [
-        (change_days_unseen, "days_outdated"),
+        (add_unread_member, "days_outdated"),
         (lambda office: edit_settings(office, iban='""'), "document_incomplete"),
         (drop_tax_number, "document_incomplete"),
         (mark_as_backup, "restore_unconfirmed"),

@@ -10,6 +10,7 @@ from datetime import date
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, TODAY, day_file, join, take
 
+from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.registration.update import update_of
 from gridpact.community.ledger_days import energy_of
@@ -107,8 +108,8 @@ def test_two_members_swap_their_metering_points(office, monkeypatch, block_size)
 
 
 @pytest.mark.parametrize("table", [HANDOVER, BEFORE.removesuffix("\n") + "50\n"])
-@pytest.mark.parametrize("has_terms", [False, True])
-def test_close_refuses_until_an_interrupted_change_is_settled(office, table, has_terms):
+@pytest.mark.parametrize(("has_terms", "imports"), [(False, False), (True, False), (False, True)])
+def test_an_interrupted_change_is_completed_without_the_table(office, table, has_terms, imports):
     join(office, BEFORE)
     import_days(office)
     path = office.folder.parent / "changed.csv"
@@ -118,11 +119,17 @@ def test_close_refuses_until_an_interrupted_change_is_settled(office, table, has
     if has_terms:
         terms = [task for task in update.tasks if not hasattr(task.body, "day")]
         office.write(terms, unlock(office.folder / KEY))
-    with pytest.raises(InputError, match=r"have changed since .*gridpact community members"):
-        close_november(office)
-    assert issued_documents(office) == []
-    join(office, table)
+    if imports:
+        import_days(office)
+        assert not find_stale_days(office, update.people)
+    nonce = office.nonce
+    plan = ClosePeriod("2026-11").plan(office, date(2026, 12, 5))
+    assert Office.open(office.folder).nonce == nonce
+    assert ("days_settled_again" in {finding.code for finding in plan.findings}) != imports
     close_november(office)
+    assert [row.document.lines for row in issued_documents(office)] == [
+        document.lines for bill in plan.preview for document in bill.documents
+    ]
     assert sum_cents(office)["Ada Moser"] == 96
 
 

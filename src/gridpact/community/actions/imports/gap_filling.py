@@ -9,10 +9,10 @@ from gridpact.community.actions.corrections import Correction, corrections
 from gridpact.community.actions.imports.importer import has_ended
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
+from gridpact.community.readings.backlog import plan_backlog
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.community.readings.updates import plan_reports
@@ -39,7 +39,7 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     """Plan estimates from the week or the day before, for meters without readings on these days."""
     require_issued(office)
     people = read_people(office.folder)
-    require_enrolled(office, people)
+    backlog = plan_backlog(office, people)
     days = {
         day
         for day in days_between(max(find_first_day(office) or date.max, first_day), last_day)
@@ -53,8 +53,8 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     incomplete = plan_settlement(office, people, days, {}).waiting.keys() | (
         days & unsettled_days(office)
     )
-    settlements = plan_settlement(office, people, incomplete, energies)
-    tasks = [*plan_reports(energies), *settlements.tasks]
+    settlements = plan_settlement(office, people, {*incomplete, *backlog.days}, energies)
+    tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
     tasks += get_mode(office).plan_day_billing(tasks) if tasks else []
     return GapFilling(
         sum_updates(office, energies),

@@ -16,7 +16,6 @@ from gridpact.community.findings import build_stop
 from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.membership.terms import point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.issue_log import require_issued
@@ -27,6 +26,7 @@ from gridpact.community.readings.amounts import (
     sum_ledger,
     sum_updates,
 )
+from gridpact.community.readings.backlog import plan_backlog
 from gridpact.community.readings.deliveries import (
     archive_cancellation,
     archive_messages,
@@ -113,7 +113,7 @@ def import_of(
     cancellations = list_cancellation_files(files)
     skipped_files, files = describe_skipped(files), expand_folders(files)
     people, mode = read_people(office.folder), get_mode(office)
-    require_enrolled(office, people)
+    backlog = plan_backlog(office, people)
     members = [item.member for item in people]
     digests = [hash_file(path) for path in files if path.is_file()]
     contents = {path: parsed[path] for path in files if parsed and path in parsed}
@@ -134,7 +134,7 @@ def import_of(
     readings, formats, about_files, skipped, absent = read_member_readings(files, members, options)
     # Only chosen and detected profiles are remembered.
     formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
-    warnings: list[str | Message] = [*skipped_files, *skipped]
+    warnings: list[str | Message] = [*backlog.warnings, *skipped_files, *skipped]
     warnings += describe_unseen_directions(office, people, absent)
     is_partial = any(file_format.delivery for file_format in formats)
     differing: list[Difference] = []
@@ -210,8 +210,10 @@ def import_of(
     changed = {day for _, day in energies}
     days = sorted(changed.difference(silent))
     # An interrupted import may have left readings that no settlement has followed.
-    settlements = plan_settlement(office, people, {*changed, *silent, *unsettled}, energies)
-    tasks = [*plan_reports(energies), *settlements.tasks]
+    settlements = plan_settlement(
+        office, people, {*changed, *silent, *unsettled, *backlog.days}, energies
+    )
+    tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
     tasks += mode.plan_day_billing(tasks)
     if readings.stated:
         warnings += mode.describe_unbilled_energy(people, list(filter(bills_day, changed)), tasks)

@@ -12,6 +12,7 @@ from gridpact.community.actions.issuance.archiving import archive_periods
 from gridpact.community.actions.issuance.correction_notes import explain_corrections
 from gridpact.community.actions.issuance.issue import issue_bills
 from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.actions.issuance.outdated_days import plan_days
 from gridpact.community.actions.issuance.period_facts import finalize_fees, plan_facts
 from gridpact.community.actions.issuance.readings_claims import claim_for_drafts
 from gridpact.community.actions.issuance.receivables import add_accounts
@@ -98,7 +99,7 @@ def close(
     drafted_entries = office.entries
     office.finish(key)
     require_confirmed_restore(office)
-    office.write(get_mode(office).plan_day_billing(), key)
+    office.write(plan_days(office, period), key)
     # Every write replaces the entries, and the proofs of a preview lack what was written since.
     if drafted is not None and office.entries is drafted_entries:
         bills = drafted
@@ -123,8 +124,8 @@ def close(
 def preview(
     office: Office, period: str, today: date, issue_date: date | None = None
 ) -> list[ClosedBill]:
-    """Return the bills that `close` would issue, including final trading days not yet billed."""
-    office, lines = project_billing(office, get_mode(office).plan_day_billing())
+    """Return the bills that `close` would issue, with the days that it settles or bills first."""
+    office, lines = project_billing(office, plan_days(office, period))
     return preview_closed_bills(office, period, today, issue_date, projected=lines)
 
 

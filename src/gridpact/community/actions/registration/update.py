@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from datetime import date
 from functools import cache
-from itertools import groupby
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -44,7 +43,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
 from gridpact.ledger.certificates.keys import listed_key, zone_key
 from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
-from gridpact.ledger.days.types import ReportDay, SetMembership, SettleDay
+from gridpact.ledger.days.types import SetMembership, SettleDay
 from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import RegisterMeter, RegisterParticipant
@@ -184,7 +183,7 @@ def plan_update(
         days.clear()
         remarks += [
             *error.problems,
-            Message("Then read the member table again to settle the days."),
+            Message("The days are settled when you close the next period."),
         ]
     settlement = plan_settlement(office, people, days, {})
     tasks += settlement.tasks
@@ -335,9 +334,7 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
         write_buses(office.folder, update.buses)
     office.finish(key)
     tasks = [task for task in update.tasks if not _is_registered(office, task)]
-    # Readings are accepted only for a member whose terms took effect in an earlier block.
-    for _, group in groupby(tasks, lambda task: isinstance(task.body, ReportDay | SettleDay)):
-        office.write(list(group), key)
+    office.write(tasks, key)
     office.write(key_changes(office, update.people), key)  # completes a killed `key --member`
     send_instructions(office, update.instructions, key)
 
