@@ -47,6 +47,7 @@ from gridpact.community.views.erasure import check_erasure, describe_erasures
 from gridpact.community.views.member_questions import ask_about_column, ask_about_terms
 from gridpact.community.views.office_copy import list_unerased_folders
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
+from gridpact.community.views.table_questions import check_reversals
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
@@ -89,7 +90,10 @@ class ImportMembers(Action[Update, None]):
         update = update._replace(questions=doubts)
         version = compute_version(office, read_people(office.folder))
         digest = compute_digest((version, update.joined, update.changed))
-        reverted = check_reverted_requests(office, update.people)
+        reverted = [
+            *check_reverted_requests(office, update.people),
+            *check_reversals(update.people, update.replaced),
+        ]
         texts = (
             Message("The change of the key of {name} is continued.", name=person.member.name)
             for person in update.people

@@ -53,6 +53,7 @@ from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.checks import check_batches, check_statements
 from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.office_copy import is_copy_required, require_latest_records
+from gridpact.community.views.table_questions import check_restored_accounts
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -326,6 +327,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         doubts = list(check_bank_records(office, today)) if files.batches else []
         findings = [
             *list_left_out(files.left_out),
+            *check_restored_accounts(office),
             *check_unmatched_entries(office),
             *check_batches(office, files.batches, today),
         ]

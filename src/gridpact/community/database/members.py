@@ -143,6 +143,7 @@ def erase_member(db: Connection, member_id: str) -> None:
         " SET content = CAST(json_remove(CAST(content AS TEXT), '$.groups.' || ?) AS BLOB)",
         (member_id,),
     )
+    db.execute("DELETE FROM replaced_values WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM answers WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM operator_totals WHERE member_id = ?", (member_id,))
     db.execute("DELETE FROM correction_reasons WHERE member_id = ?", (member_id,))

@@ -57,7 +57,7 @@ POINT_LABELS = {
 }
 LABELS = MEMBER_LABELS | SITE_LABELS | POINT_LABELS
 VAT_FROM, GROUP_FROM, PRICE_FROM = "vat_from", "group_from", "price_from"
-"""Optional fields with the first day of a changed VAT status, fee group, and tariff or price."""
+"""Optional fields with the first day of a changed VAT status, fee group, and terms of a point."""
 _DIRECTIONS = {(True, False): "consumption", (False, True): "generation", (True, True): "both"}
 
 

@@ -11,6 +11,7 @@ from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.database.operator_totals import read_operator_totals
+from gridpact.community.database.replaced_values import read_replaced_values
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
@@ -81,6 +82,11 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             row._asdict() for row in read_manual_rows(folder) if row.member == person.id
         ],
         "answers": [a._asdict() for a in read_answers(folder).values() if a.member == person.id],
+        "replaced_values": {
+            subject: [[span._asdict() for span in item.value] for item in items]
+            for (member, subject), items in read_replaced_values(folder).items()
+            if member == person.id
+        },
         "ended_holdings": read_ended_holdings(folder).get(person.id),
         "supplier_prices": prices and prices._asdict(),
         "meter_names": read_meter_names(folder).get(person.id),

@@ -22,6 +22,7 @@ from gridpact.community.views.member_questions import (
     ask_about_terms,
 )
 from gridpact.community.views.message_questions import ask_about_totals, ask_about_unknown_messages
+from gridpact.community.views.table_questions import ask_about_reversals
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.text.translation import join_messages, verbatim
 
@@ -47,6 +48,7 @@ def list_plain_questions(office: Office) -> list[Question]:
     """Return the open questions whose only answer is `leave`, unless their cause is removed."""
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     questions = (
+        *ask_about_reversals(office),
         *ask_about_terms(office, [person.member for person in people]),
         *ask_about_columns(office),
         *ask_about_fees(office),
@@ -79,6 +81,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
     # The other plain questions change no document, and some are slow to find.
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     plain = (
+        *ask_about_reversals(office),
         *ask_about_terms(office, [person.member for person in people]),
         *ask_about_columns(office),
         *ask_about_fees(office),

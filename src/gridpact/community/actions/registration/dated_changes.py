@@ -1,10 +1,10 @@
-"""The first days of an edited member's VAT status, fee group, tariffs and own prices."""
+"""The first days of an edited member's VAT status, fee group, and terms of its points."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from datetime import date, timedelta
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gridpact.community.member_types import key_of
 from gridpact.community.membership.cells import parse_day
@@ -41,21 +41,25 @@ def date_changes(stored: Member, edited: Member, rows: Sequence[Holding], fields
     for index, row in enumerate(rows):
         if not row.takes_part:
             continue
-        if index < len(stored.points) and _has_new_price(stored, stored.points[index], row):
+        if index < len(stored.points) and _has_new_terms(stored, stored.points[index], row):
             holdings += _split_row(stored.points[index], row, fields, f"{PRICE_FROM}-{index}")
         else:
             holdings.append(row)
     return replace(edited, holdings=tuple(holdings))
 
 
-def _has_new_price(stored: Member, old: Holding, new: Holding) -> bool:
+def _get_terms(row: Holding) -> dict[str, Any]:
+    names = "tariff", "price_micro_per_kwh", "share_ppm", "percent"
+    return {name: getattr(row, name) for name in names}
+
+
+def _has_new_terms(stored: Member, old: Holding, new: Holding) -> bool:
     def identify(row: Holding) -> tuple[object, ...]:
-        return key_of(row.point), row.first_day, row.tariff, row.price_micro_per_kwh
+        return key_of(row.point), row.first_day, _get_terms(row)
 
     # Ending a membership may reorder the rows, and then `old` is another row of the member.
     is_unchanged = identify(new) in map(identify, stored.points)
-    has_same_price = (old.tariff, old.price_micro_per_kwh) == (new.tariff, new.price_micro_per_kwh)
-    return old.takes_part and not (is_unchanged or has_same_price)
+    return old.takes_part and not is_unchanged and _get_terms(old) != _get_terms(new)
 
 
 def _split_row(old: Holding, new: Holding, fields: Fields, name: str) -> list[Holding]:
@@ -67,7 +71,7 @@ def _split_row(old: Holding, new: Holding, fields: Fields, name: str) -> list[Ho
             "Enter a day up to {day}, the last of this metering point.", day=new.last_day
         )
         raise InputError([Problem(name, text)])
-    earlier = replace(new, tariff=old.tariff, price_micro_per_kwh=old.price_micro_per_kwh)
+    earlier = replace(new, **_get_terms(old))
     return [
         replace(earlier, last_day=first_day - timedelta(days=1)),
         replace(new, first_day=first_day),

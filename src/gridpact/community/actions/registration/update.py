@@ -14,6 +14,7 @@ from gridpact.community.agents import read_instructions, send_instructions
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.ended_holdings import read_ended_holdings, save_ended_holdings
 from gridpact.community.database.members import save_members
+from gridpact.community.database.replaced_values import ReplacedValue, insert_replaced_values
 from gridpact.community.database.timeline import save_tariffs
 from gridpact.community.facts.differences import correct_open_tariffs
 from gridpact.community.ledger_days import list_ended_days
@@ -25,8 +26,9 @@ from gridpact.community.membership.identity import identify_members
 from gridpact.community.membership.invoice_details import describe_obstacles
 from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.mandates import read_debited_mandates
-from gridpact.community.membership.own_prices import keep_first_days
+from gridpact.community.membership.point_terms import keep_first_days
 from gridpact.community.membership.recovery import recover_members
+from gridpact.community.membership.reversals import list_replaced_values
 from gridpact.community.membership.table import read_members
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.ended_holdings import (
@@ -90,6 +92,8 @@ class Update(NamedTuple):
     """The billed tariffs, if the update corrects them."""
     unused: Sequence[str] = ()
     """The names of the table's columns that are not read."""
+    replaced: Sequence[ReplacedValue] = ()
+    """The members' values before the change, by which an older table is recognised later."""
 
     @property
     def corrections(self) -> list[str]:
@@ -130,6 +134,7 @@ def update_of(office: Office, path: Path, columns: Mapping[str, str] | None = No
         mapping=table.mapping,
         questions=table.questions,
         unused=table.unused,
+        replaced=list_replaced_values(office, known, people, is_table=True),
     )
 
 
@@ -232,6 +237,7 @@ def plan_update(
         instructions=instructions,
         ended=ended,
         tariffs=office.planned_tariffs,
+        replaced=list_replaced_values(office, known, people, is_table=False),
     )
 
 
@@ -327,6 +333,7 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     stored = read_people(office.folder)
     with write_database(office.folder) as db:
         save_members(db, update.people, stored)
+        insert_replaced_values(db, update.replaced)
         save_ended_holdings(db, update.ended)
         if update.tariffs is not None:
             save_tariffs(db, update.tariffs)

@@ -66,6 +66,16 @@ _REMEDIES = {
         Message("Show members"),
         "/office/members",
     ),
+    "mandate_restored": (
+        Message("An ended mandate is back"),
+        Message("Show members"),
+        "/office/members",
+    ),
+    "table_reverts_member": (
+        Message("A member table may have been outdated"),
+        Message("Show members"),
+        "/office/members",
+    ),
     "column_doubtful": (
         Message("A column of the member table is not used"),
         Message("Import the table"),
