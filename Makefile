@@ -77,6 +77,7 @@ office: .venv/.test       ## random events in a community against a model; SEEDS
 	$(BIN)/python -m tests.properties.office_contract_driver $(subst :, ,$(SEEDS))
 	$(BIN)/python -m tests.properties.office_correction_driver $(subst :, ,$(SEEDS))
 	$(BIN)/python -m tests.properties.office_timeline_driver $(subst :, ,$(SEEDS))
+	$(BIN)/python -m tests.properties.office_table_driver $(subst :, ,$(SEEDS))
 kill: .venv/.run          ## a writer killed at random moments, then audited
 	$(BIN)/gridpact lab crash-test --rounds 200 $(ARGS)
 chaos: .venv/.run         ## faults on real validators; ARGS="--engine weighted-raft --rounds 20"

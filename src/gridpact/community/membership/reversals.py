@@ -104,9 +104,7 @@ class _History:
     def is_reversal(self, member: str, subject: str, old: list[Span], new: list[Span]) -> bool:
         if subject == DAYS and any(self._loses_days(span, new) for span in old):
             return True
-        if subject == MANDATE:
-            if not new:  # This is how a table revokes a mandate.
-                return False
+        if subject == MANDATE and new:
             # A table may omit the reference, so the day of the signature identifies a mandate.
             signed = {version.mandate.signed for version in self._mandates.get(member, ())}
             if new[0].first_day in signed - {span.first_day for span in old}:

@@ -51,7 +51,7 @@ def check_reversals(people: Sequence[Person], replaced: Iterable[ReplacedValue])
 
 def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
     old, new = item.expected or [], reversals.read_subjects(person)[item.subject]
-    if item.subject == reversals.MANDATE:
+    if item.subject == reversals.MANDATE and new:
         text = Message(
             "The member table brings back the mandate that {name} signed on {day}, which was "
             "ended or replaced. Correct the mandate, unless it is still valid.",
