@@ -187,7 +187,9 @@ class TableSequence:
     def close(self):
         period = self.unclosed.pop(0)
         count = DAYS.index((PERIODS[period] or DAYS)[-1]) + 1
-        has_leavers = any(version[n, "to"] for version in self.versions for n in CONSUMERS)
+        has_leavers = any(
+            version[n, "to"] < DAYS[-1] for version in self.versions for n in CONSUMERS
+        )
         if self.read_count < count or has_leavers:
             self.import_readings(count)
         codes = self.apply(ClosePeriod(period))

@@ -28,7 +28,7 @@ def create_members():
         for column, value in {
             "share": (0 if number == PLANT else 30,) * len(DAYS),
             "factor": (100,) * len(DAYS),
-            "to": None,
+            "to": DAYS[-1],
             "signed": date(2025, 1, 1) if number % 2 else None,
             "iban": write_iban(number),
         }.items()
@@ -37,7 +37,7 @@ def create_members():
 
 def list_days(members, number):
     """Return the indexes of the days on which a member takes part."""
-    return [index for index, day in enumerate(DAYS) if day <= (members[number, "to"] or day)]
+    return [index for index, day in enumerate(DAYS) if day <= members[number, "to"]]
 
 
 def set_from(values, index, value):
@@ -68,18 +68,17 @@ def list_rows(members, number):
 
 def write_table(members):
     header = (
-        "member number;name;metering point;direction;from;to;share;participation factor;"
+        "member number;name;metering point;direction;from;to;share;participation;"
         "mandate date;IBAN;tariff;street;postcode;town"
     )
     lines = [header]
     for number in HOURLY_KWH:
-        rows = list_rows(members, number)
-        for share, factor, days in rows:
+        for share, factor, days in list_rows(members, number):
             cells = (
                 *(number, f"Member {number}", f"AT{number:031}"),
                 "generation" if number == PLANT else "consumption",
                 DAYS[days[0]],
-                members[number, "to"] if days == rows[-1][-1] else DAYS[days[-1]],
+                DAYS[days[-1]],
                 *(share and f"{share} %", f"{factor} %"),
                 *(members[number, "signed"], members[number, "iban"], number == 1 and "shop"),
             )

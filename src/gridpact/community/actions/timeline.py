@@ -25,6 +25,7 @@ from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.membership.point_terms import drop_repeats
 from gridpact.community.membership.timeline import list_dates
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
@@ -117,7 +118,7 @@ class SetFirstDay(Action[DatedValue, None]):
     def _save_rows(self, session: Session, update: Update) -> None:
         office, day = session.office, self.day.isoformat()
         answers = [
-            Answer(key, e.member, str(e.value), day, session.author, session.today)
+            Answer(key, e.member, str(drop_repeats(e.value)), day, session.author, session.today)
             for key, e in get_timeline(office).rows[self.key].items()
         ]
         apply_update(office, update, session.key)

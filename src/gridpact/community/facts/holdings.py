@@ -12,8 +12,8 @@ from gridpact.community.facts.base import Adoption, Comparison, Difference, Fact
 from gridpact.community.facts.descriptions import Part, ShownValue, describe_price
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.own_prices import date_prices, group_rows, list_prices
-from gridpact.community.membership.timeline import Entry, find_since
+from gridpact.community.membership.point_terms import PRICE
+from gridpact.community.membership.timeline import Entry, list_point_entries
 from gridpact.community.periods.ended_holdings import (
     HeldPoint,
     adopt_holdings,
@@ -35,8 +35,6 @@ if TYPE_CHECKING:
     from gridpact.core.text.translation import Parameter
 
 
-OWN_PRICES = "members.price"
-"""The key under which the first day of members' own prices and tariff names is asked for."""
 Points = tuple[HeldPoint, ...]
 
 
@@ -47,6 +45,9 @@ class Holdings(FactKind[Points]):
     is_personal = True
     is_energy = True
     covers_only_ended_days = True
+    first_day_note = Message(
+        "If you name an invoiced day, the next documents correct the member's price from that day."
+    )
 
     def read(self, billing: BillingFacts, period: str) -> Iterator[Comparison[Points]]:
         office = billing.office
@@ -94,17 +95,9 @@ class Holdings(FactKind[Points]):
 
     def list_entries(self, scope: Scope) -> Iterator[Entry]:
         for person in scope.people:
-            for key, rows in group_rows(person).items():
-                yield Entry(
-                    key,
-                    Message("Price of {name}", name=person.member.name),
-                    list_prices(rows),
-                    find_since(scope.priced_days, rows[0].first_day),
-                    until=rows[-1].last_day,
-                    fact=self.name_fact(person.id),
-                    member=person.id,
-                    question=OWN_PRICES,
-                )
+            subject = Message("Price of {name}", name=person.member.name)
+            for entry in list_point_entries(PRICE, person, subject, scope.priced_days):
+                yield entry._replace(fact=self.name_fact(person.id))
 
     def describe_entry(
         self, value: float | str | None, currency: str, statuses: Mapping[str, Message]
@@ -112,7 +105,7 @@ class Holdings(FactKind[Points]):
         return str(value) if value else describe_price(None, currency).text
 
     def date_rows(self, person: Person, earlier: Mapping[str, tuple[Value, date]]) -> Person:
-        return date_prices(person, earlier)
+        return PRICE.date_rows(person, earlier)
 
 
 HOLDINGS = Holdings()

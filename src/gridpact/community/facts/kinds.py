@@ -9,6 +9,7 @@ from gridpact.community.facts.fee_groups import FEE_GROUPS
 from gridpact.community.facts.fees import FEES
 from gridpact.community.facts.holdings import HOLDINGS
 from gridpact.community.facts.prices import PRICES
+from gridpact.community.facts.sharing_terms import FIXED_SHARES, PARTICIPATION_FACTORS
 from gridpact.community.facts.tariffs import TARIFFS
 from gridpact.community.facts.vat import VAT_STATUSES
 
@@ -18,7 +19,16 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 
-KINDS: tuple[FactKind[Any], ...] = PRICES, TARIFFS, HOLDINGS, FEES, FEE_GROUPS, VAT_STATUSES
+KINDS: tuple[FactKind[Any], ...] = (
+    PRICES,
+    TARIFFS,
+    HOLDINGS,
+    FIXED_SHARES,
+    PARTICIPATION_FACTORS,
+    FEES,
+    FEE_GROUPS,
+    VAT_STATUSES,
+)
 """The kinds in the order in which their differences are listed."""
 
 

@@ -26,11 +26,12 @@ _PARTY_FIELDS = (
 )
 
 _ADD_MANUAL_ROW = verbatim(
-    "They stay as billed. Refund or charge the difference with `gridpact community row add`."
+    "They stay as billed. If the change is meant for them too, refund or charge the difference "
+    "with `gridpact community row add`."
 ).in_browser(
     Message(
-        "They stay as billed. Refund or charge the difference with a manual row under "
-        "Billing → Corrections."
+        "They stay as billed. If the change is meant for them too, refund or charge the "
+        "difference with a manual row under Billing → Corrections."
     )
 )
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
 from nacl.utils import random
 
 from gridpact.community.findings import build_stop
@@ -42,6 +43,12 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
         [share for membership in terms.values() for share in membership.shares],
     )
     if problems := rule_problems(combined):
+        if not rule_problems(replace(combined, shares=[])):
+            advice = Message(
+                "Shares must fit on every day. A lower share has to begin by the first day of the "
+                "member who gets the rest. A higher share needs a new row with its own first day."
+            )
+            problems.append(advice)
         raise InputError(
             [
                 Problem(Message("members", context="the member table"), problem)

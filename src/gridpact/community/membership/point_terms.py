@@ -1,7 +1,7 @@
 """A metering point's own price, fixed share and participation factor, as values of the timeline.
 
 A row's first day says when the member joined, and not when its terms began. So a value has a date
-only if the point has rows with different values.
+only if a new row begins for it.
 """
 
 from __future__ import annotations
@@ -52,10 +52,11 @@ class PointTerm:
         return rows
 
     def list_values(self, rows: list[Holding]) -> Value:
-        """Return the value of a point's rows, or its values by first day."""
-        get = self.get_value
-        changes = {b.first_day: get(b) for a, b in pairwise(rows) if get(a) != get(b)}
-        return {FIRST_DATE: get(rows[0])} | changes if changes else get(rows[0])
+        """Return the value of a point's only row, or that of each row by its first day."""
+        # Equal values keep their days, so that an overwritten row is not taken for a new one.
+        first = self.get_value(rows[0])
+        later = {row.first_day: self.get_value(row) for row in rows[1:]}
+        return {FIRST_DATE: first} | later if later else first
 
     def date_rows(self, person: Person, earlier: Mapping[str, tuple[Value, date]]) -> Person:
         """Return a member whose points have other values before a day; `earlier` has both."""
@@ -68,7 +69,7 @@ class PointTerm:
         return msgspec.structs.replace(person, member=replace(person.member, holdings=holdings))
 
     def _divide_row(self, holding: Holding, earlier: Value, first_day: date) -> Iterator[Holding]:
-        steps = to_steps(earlier)
+        steps = to_steps(drop_repeats(earlier))
         starts = [*sorted(day for day in steps if day < first_day), first_day]
         for start, end in pairwise(starts):
             last_day = min(holding.last_day, end - _DAY)
@@ -112,6 +113,13 @@ def to_steps(value: Value) -> Mapping[date, float | str]:
     return {FIRST_DATE: value} if isinstance(value, str | int | float) else value
 
 
+def drop_repeats(value: Value) -> Value:
+    """Return a value without the first days on which it stays the same."""
+    steps = to_steps(value)
+    changes = {day: new for (_, old), (day, new) in pairwise(steps.items()) if new != old}
+    return {FIRST_DATE: steps[FIRST_DATE]} | changes if changes else steps[FIRST_DATE]
+
+
 def lacks_first_day(old: Value, new: Value, since: date, until: date) -> bool:
     """Return whether a value differs on one of some days, although no new row begins for it.
 
@@ -140,7 +148,7 @@ def keep_first_days(folder: Path, known: Sequence[Person], people: list[Person])
             for person in people
             for key, rows in term.group_rows(person).items()
             if key in stored and (answer := answers.get(key))
-            if str(term.list_values(rows)) == answer.value
+            if str(drop_repeats(term.list_values(rows))) == answer.value
             if term.get_value(rows[-1]) == term.get_value(stored[key][-1])
             for first_day in (date.fromisoformat(answer.answer),)
             # A table with both rows, and one value in them, corrects the earlier row on purpose.

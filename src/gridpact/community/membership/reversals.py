@@ -14,7 +14,12 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions
 from gridpact.community.database.replaced_values import ReplacedValue, Span, read_replaced_values
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.point_terms import POINT_TERMS, lacks_first_day, to_steps
+from gridpact.community.membership.point_terms import (
+    POINT_TERMS,
+    drop_repeats,
+    lacks_first_day,
+    to_steps,
+)
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 if TYPE_CHECKING:
@@ -43,7 +48,7 @@ def read_subjects(person: Person) -> dict[str, list[Span]]:
         subjects[term.name] = [
             Span(key_of(rows[0].point).upper(), value, day)
             for _, rows in sorted(term.group_rows(person).items())
-            for day, value in to_steps(term.list_values(rows)).items()
+            for day, value in to_steps(drop_repeats(term.list_values(rows))).items()
         ]
     return subjects
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.timeline import Value, read_stored_tariffs, read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.point_terms import PointTerm, lacks_first_day
 from gridpact.community.tariffs.steps import TariffSteps, convert_tariffs, replace_days
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -21,7 +22,7 @@ from gridpact.energy.tables.calendar import FIRST_DATE
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from gridpact.community.member_types import Holding
+    from gridpact.community.member_types import Holding, Person
     from gridpact.community.office import Office
 
 GRID_SUBJECTS = {
@@ -54,6 +55,8 @@ class Entry(NamedTuple):
     """The name under which a correction applies it."""
     question: str = ""
     """The key of the one question for all metering points, as a table may change hundreds."""
+    likely_day: date | None = None
+    """The day to propose if its first day is missing."""
 
     @classmethod
     def from_setting(
@@ -80,6 +83,8 @@ class Entry(NamedTuple):
         accepted = self.get_accepted(timeline)
         if self.since is None or self.value == accepted:
             return False
+        if self.question:
+            return lacks_first_day(accepted, self.value, self.since, self.until)
         first_named = min(list_dates(self.value), default=date.max)
         if self.has_gap and not isinstance(self.value, int | float):
             return False
@@ -159,6 +164,22 @@ def list_price_entries(office: Office) -> Iterator[Entry]:
             subject = Message("{price} in “{name}”", price=label, name=timed.label)
             entry = build(("time_of_day", key, name), subject, getattr(timed, name), since)
             yield entry._replace(has_gap=True, is_optional=True)
+
+
+def list_point_entries(
+    term: PointTerm, person: Person, subject: Message, days: list[date]
+) -> Iterator[Entry]:
+    """Yield an entry for each of a member's metering points, given the days that use the term."""
+    for key, rows in term.group_rows(person).items():
+        yield Entry(
+            key,
+            subject,
+            term.list_values(rows),
+            find_since(days, rows[0].first_day),
+            until=rows[-1].last_day,
+            member=person.id,
+            question=f"members.{term.name}",
+        )
 
 
 def find_start(holdings: Iterable[Holding]) -> date:

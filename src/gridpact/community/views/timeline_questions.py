@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.facts.differences import find_differences
+from gridpact.community.facts.kinds import get_kind
 from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Finding, Level
 from gridpact.community.membership.directory import read_people
@@ -36,9 +37,6 @@ ENDED_DAYS_ONLY = Message(
     "For a change of a member, this question covers only the days that have ended. Later days were "
     "corrected when you entered the change, whatever you answer."
 )
-OWN_PRICE_NOTE = Message(
-    "If you name an invoiced day, the next documents correct the member's price from that day."
-)
 _MEMBER_DAYS_MAX = 20_000
 """The members times the days of a correction whose amounts take a few seconds."""
 Steps = list[tuple[date, float | str | None]]
@@ -53,7 +51,7 @@ class UndatedChange(NamedTuple):
     accepted: Steps
     present: Steps
     first_day: date | None
-    """The first date that the new value names, if any, which is the likely answer."""
+    """The likely answer, such as the first date that the new value names."""
 
 
 def list_undated_changes(office: Office) -> list[UndatedChange]:
@@ -62,7 +60,7 @@ def list_undated_changes(office: Office) -> list[UndatedChange]:
     return [
         UndatedChange(
             *(key, entry, _list_steps(entry, timeline.values[key])),
-            *(_list_steps(entry, entry.value), min(list_dates(entry.value), default=None)),
+            *(_list_steps(entry, entry.value), entry.likely_day or _find_first_named(entry)),
         )
         for key, entry in timeline.undated.items()
     ]
@@ -100,9 +98,9 @@ def list_first_day_questions(office: Office) -> list[Question]:
             accepted=_write_steps(change.accepted),
             present=_write_steps(change.present),
         )
-        note = [OWN_PRICE_NOTE] if change.entry.question else []
+        note = get_kind(change.entry.fact).first_day_note or ""
         command = command_line("answer", office.folder, name, change.first_day or "YYYY-MM-DD")
-        message = join_messages(" ", text, *note, f"Answer with `{command}`.").in_browser(
+        message = join_messages(" ", text, note, f"Answer with `{command}`.").in_browser(
             Message(
                 "{subject}: From which day does the new value hold?", subject=change.entry.subject
             )
@@ -205,9 +203,14 @@ def _summarize(office: Office, differences: Mapping[str, Sequence[Difference[Any
     )
 
 
+def _find_first_named(entry: Entry) -> date | None:
+    """Return a value's first date. Any row of a metering point may have been overwritten."""
+    return None if entry.question else min(list_dates(entry.value), default=None)
+
+
 def _list_steps(entry: Entry, value: Value) -> Steps:
     """Return a value as it applies to the days for which the new one names no first day."""
-    since, first_named = entry.since or date.min, min(list_dates(entry.value), default=date.max)
+    since, first_named = entry.since or date.min, _find_first_named(entry) or date.max
     days = sorted({since, *(day for day in list_dates(value) if since < day < first_named)})
     return [(day, entry.get_value(value, day)) for day in days]
 

@@ -10,7 +10,7 @@ from gridpact.apps.web.office.settings.community_fields import OWN_VAT_STATUSES
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.facts.kinds import get_kind
 from gridpact.community.readings.day_prices import first_unbilled_day
-from gridpact.community.views.timeline_questions import OWN_PRICE_NOTE, list_undated_changes
+from gridpact.community.views.timeline_questions import list_undated_changes
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE
 
@@ -45,7 +45,7 @@ def list_first_day_rows(office: Office) -> list[FirstDayRow]:
             _describe_steps(change.entry, change.present, currency),
             change.first_day or max(unbilled, change.entry.since or FIRST_DATE),
             compute_digest(change.entry.value),
-            OWN_PRICE_NOTE if change.entry.question else None,
+            get_kind(change.entry.fact).first_day_note,
         )
         for change in list_undated_changes(office)
     ]
