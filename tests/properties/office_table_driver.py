@@ -161,6 +161,8 @@ class TableSequence:
         self.tariff_cents = model.set_from(self.tariff_cents, day, cents)
         self.write_tariff()
         self.counts["tariffs edited by hand"] += 1
+        if self.rng.random() < 0.5:
+            self.close_period()
 
     def import_older_table(self):
         older = self.rng.choice(self.versions[:-1])
@@ -179,7 +181,7 @@ class TableSequence:
 
     def import_readings(self, count=None):
         """Import all days so far, because a member whose last day moves needs earlier ones."""
-        self.read_count = max(self.read_count, count or self.rng.randint(1, len(DAYS)))
+        self.read_count = max(self.read_count, count or self.rng.choice([1, 3, 4, 6, 6]))
         path = self.home / "readings.csv"
         path.write_text(model.write_readings(DAYS[: self.read_count]), "utf-8")
         self.apply(ImportReadings([path]))

@@ -45,6 +45,12 @@ _FEE_GROUP = re.compile(
     r"beitr(a|ä|ae)g|geb(ü|ue)hr|mitglied(s|er|schafts)? ?(tarif|art|typ|kategorie|gruppe|klasse)"
     r"|\b(fees?|dues)\b|member(ship)? (tariff|type|class|category|group|level|plan|tier)"
 )
+_TERMS = {
+    "participation": re.compile(r"participation factor|teilnahme ?faktor"),
+    "share": re.compile(r"(fixed|static) share|(fester|fixer|statischer) anteil"),
+    "price": re.compile(r"\bown price|eigener preis"),
+}
+"""Patterns of other names for a point's terms, such as the labels of the member form, by field."""
 
 
 class ColumnMapping(msgspec.Struct, frozen=True):
@@ -59,7 +65,7 @@ class ColumnQuestion(NamedTuple):
 
     column: str
     field: str
-    """The field that it looks like: `from`, `to`, `payment` or `FEE`."""
+    """The field that it looks like: `from`, `to`, `payment`, `FEE` or a point's term."""
 
     @property
     def doubt(self) -> Message:
@@ -68,6 +74,12 @@ class ColumnQuestion(NamedTuple):
             return Message(
                 "Column {column} looks like a fee group, but is not used. It has no effect on "
                 "the fees.",
+                column=shown(self.column),
+            )
+        if self.field in _TERMS:
+            return Message(
+                "Column {column} looks like a share, a participation factor or a price, but is "
+                "not used. It has no effect on the bills.",
                 column=shown(self.column),
             )
         if self.field == "payment":
@@ -182,7 +194,10 @@ def ask_about_columns(
 
     may_debit_all = "signed" in columns and "debit" not in columns
     for name in unused:
-        if may_debit_all and is_payment_column(name, read_values(name)):
+        term = next((key for key, words in _TERMS.items() if words.search(plain_name(name))), "")
+        if term and FIELDS[term] not in columns and any(read_values(name)):
+            yield ColumnQuestion(name, term)
+        elif may_debit_all and is_payment_column(name, read_values(name)):
             yield ColumnQuestion(name, "payment")
         elif _LEAVING.search(plain_name(name)) and has_missing_days(name, "to"):
             yield ColumnQuestion(name, "to")

@@ -32,7 +32,7 @@ MANDATE = ACCOUNT | {"mandate date": "2026-01-01"}
 
 def list_ids(folder):
     names = (question.id for question in list_questions(Office.open(folder)))
-    return [name for name in names if name.startswith(("table:", "first-day:"))]
+    return [name for name in names if name.startswith(("table:", "first-day:", "column:"))]
 
 
 def enter(folder, *changes):
@@ -93,6 +93,11 @@ def test_lost_days_need_no_history_and_a_return_asks_nothing(office):
         assert enter(folder, left | change) == ["table:days:m1"]
         assert enter(folder, left) == []
     assert enter(folder, left, {"from": "2027-03-01"}) == []
+
+
+def test_an_unread_column_of_factors_is_asked_about(office):
+    folder = start(office, {"Participation factor": "50%", "Fixed share": ""})
+    assert list_ids(folder) == ["column:Participation factor"]
 
 
 def test_erasure_deletes_the_replaced_values(office):
