@@ -345,7 +345,9 @@ def collect_payments(user):
     user.do(
         action,
         ["opening", balances, "--date", DAY, "--json"],
-        lambda pages: pages.post(opening, text=text, day=str(DAY), preview=digest),
+        lambda pages: [
+            pages.post(opening, text=text, day=str(DAY), preview=seen) for seen in ("", digest)
+        ],
     )
     action = SetShares(text, DAY, "earlier")
     fields = {"text": text, "day": str(DAY), "kind": "earlier"}
