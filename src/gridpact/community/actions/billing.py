@@ -52,6 +52,7 @@ from gridpact.community.trading.unconfirmed_days import check_billed_days, check
 from gridpact.community.views.checks import check_drafts
 from gridpact.community.views.office_copy import check_copied, read_status, require_copied
 from gridpact.community.views.questions import apply_answers, check_questions
+from gridpact.community.views.table_questions import REVERSAL_CODES
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.client.submission import runs_by_itself
@@ -111,7 +112,10 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             tasks = plan_issue(billed, self.period, bills)
             findings += check_limit(project_vat_declaration(billed), tasks)
         return Plan(
-            bills, findings, hash_documents(documents), advisory_codes=["grid_price_partial"]
+            bills,
+            findings,
+            hash_documents(documents),
+            advisory_codes=[*REVERSAL_CODES, "grid_price_partial"],
         )
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> ActionOutcome[IssuedFiles]:

@@ -47,7 +47,7 @@ from gridpact.community.views.erasure import check_erasure, describe_erasures
 from gridpact.community.views.member_questions import ask_about_column, ask_about_terms
 from gridpact.community.views.office_copy import list_unerased_folders
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
-from gridpact.community.views.table_questions import check_reversals
+from gridpact.community.views.table_questions import REVERSAL_CODES, check_reversals
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
@@ -101,7 +101,7 @@ class ImportMembers(Action[Update, None]):
         )
         keys = list_findings("key_change_continued", Level.NOTE, texts)
         findings = [*reverted, *_check_table(office, update), *_check_update(office, update), *keys]
-        return Plan(update, findings, digest)
+        return Plan(update, findings, digest, advisory_codes=REVERSAL_CODES)
 
     def apply(self, session: Session, preview: Update) -> ActionOutcome[None]:
         """Store the members."""

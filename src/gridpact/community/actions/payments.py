@@ -53,7 +53,7 @@ from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.checks import check_batches, check_statements
 from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.office_copy import is_copy_required, require_latest_records
-from gridpact.community.views.table_questions import check_restored_accounts
+from gridpact.community.views.table_questions import REVERSAL_CODES, check_restored_accounts
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -334,6 +334,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         digest = compute_digest(files.batches)
         # A new attempt after a return also needs a statement, and that does stop a strict caller.
         codes = {item.code for item in doubts} - {item.code for item in findings}
+        codes.update(REVERSAL_CODES)
         return Plan(files, findings + doubts, digest, needs_key=False, advisory_codes=codes)
 
     def apply(self, session: Session, preview: SepaFiles) -> ActionOutcome[BankFiles]:

@@ -25,6 +25,7 @@ from gridpact.community.periods.billing import MEMBERSHIP_FEE, Kind, Row
 from gridpact.community.periods.facts import BillingFacts
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.shared_rows import name_priced_points, sum_shared_rows
+from gridpact.community.readings.backlog import Backlog, plan_backlog
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.settings import Settings
@@ -175,6 +176,10 @@ class Mode(ABC):
     def list_unbilled_days(self) -> list[date]:
         """Return a market's final or complete shared days that are on no period's bill yet."""
         return list_deferred_days(self.office)
+
+    def plan_backlog(self, people: Sequence[Person]) -> Backlog:
+        """Plan the stored changes of members and prices that the ledger still lacks."""
+        return plan_backlog(self.office, people, has_devices=False)
 
     def plan_day_billing(self, pending: Sequence[Task] = ()) -> list[Task]:
         """Plan the billing of the days that had to wait, after `pending` is written."""

@@ -17,6 +17,7 @@ from gridpact.community.office import Task
 from gridpact.community.periods.billing import Kind, Row
 from gridpact.community.periods.market_notes import note_market
 from gridpact.community.periods.market_rows import sum_market_rows
+from gridpact.community.readings.backlog import Backlog, plan_backlog
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.trading.connections import plan_connections
@@ -111,6 +112,9 @@ class Trading(Mode):
 
     def list_unbilled_days(self) -> list[date]:
         return [*list_deferred_days(self.office), *list_unbilled_days(self.office)]
+
+    def plan_backlog(self, people: Sequence[Person]) -> Backlog:
+        return plan_backlog(self.office, people, has_devices=True)
 
     def plan_day_billing(self, pending: Sequence[Task] = ()) -> list[Task]:
         return plan_day_billing(self.office, pending)

@@ -33,7 +33,7 @@ class Backlog(NamedTuple):
     warnings: list[Message]
 
 
-def plan_backlog(office: Office, people: Sequence[Person]) -> Backlog:
+def plan_backlog(office: Office, people: Sequence[Person], *, has_devices: bool) -> Backlog:
     """Compare the stored members and prices with the ledger.
 
     Raises:
@@ -41,7 +41,7 @@ def plan_backlog(office: Office, people: Sequence[Person]) -> Backlog:
     """
     is_backup = (office.folder / MARK).exists()
     # A backup may be older than its ledger, and the database lacks a market's plants and devices.
-    if is_backup or office.settings.is_trading:
+    if is_backup or has_devices:
         require_enrolled(office, people)
     if is_backup:
         return Backlog([], [], [])

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
+REVERSAL_CODES = "mandate_restored", "table_reverts_member"
 _LABELS = LABELS | {
     reversals.DAYS: Message("Days of participation"),
     FACTOR.name: LABELS["percent"],
@@ -66,8 +67,8 @@ def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
         for parts in ([_describe_span(item.subject, s) for s in side if s.point in points],)
     )
     text = Message(
-        "The member table may be outdated for {name}. {subject}: {before} before, and {after} in "
-        "the table. Correct the member, unless the table is right.",
+        "The member table may be outdated for {name} ({subject}). Before: {before}. In the table: "
+        "{after}. Correct the member, unless the table is right.",
         name=person.member.name,
         subject=join_messages(", ", _LABELS[item.subject], *sorted(points)),
         before=before,

@@ -12,7 +12,6 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
-from gridpact.community.readings.backlog import plan_backlog
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.community.readings.updates import plan_reports
@@ -39,7 +38,7 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     """Plan estimates from the week or the day before, for meters without readings on these days."""
     require_issued(office)
     people = read_people(office.folder)
-    backlog = plan_backlog(office, people)
+    backlog = get_mode(office).plan_backlog(people)
     days = {
         day
         for day in days_between(max(find_first_day(office) or date.max, first_day), last_day)

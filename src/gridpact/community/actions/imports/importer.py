@@ -26,7 +26,6 @@ from gridpact.community.readings.amounts import (
     sum_ledger,
     sum_updates,
 )
-from gridpact.community.readings.backlog import plan_backlog
 from gridpact.community.readings.deliveries import (
     archive_cancellation,
     archive_messages,
@@ -113,7 +112,7 @@ def import_of(
     cancellations = list_cancellation_files(files)
     skipped_files, files = describe_skipped(files), expand_folders(files)
     people, mode = read_people(office.folder), get_mode(office)
-    backlog = plan_backlog(office, people)
+    backlog = get_mode(office).plan_backlog(people)
     members = [item.member for item in people]
     digests = [hash_file(path) for path in files if path.is_file()]
     contents = {path: parsed[path] for path in files if parsed and path in parsed}

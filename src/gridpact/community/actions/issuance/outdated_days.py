@@ -9,7 +9,6 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills, require_issued
-from gridpact.community.readings.backlog import plan_backlog
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import find_last_affected_day, find_stale_days
 from gridpact.community.restore import require_confirmed_restore
@@ -35,7 +34,9 @@ def check_outdated_days(office: Office, period: str) -> list[Finding]:
     text = Message("Some days are settled again, because members, prices or readings have changed.")
     changes = (item.describe() for item in corrections(office, people, tasks))
     return [
-        *list_findings("members_completed", Level.CONFIRM, plan_backlog(office, people).warnings),
+        *list_findings(
+            "members_completed", Level.CONFIRM, get_mode(office).plan_backlog(people).warnings
+        ),
         Finding("days_settled_again", Level.NOTE, text),
         *list_findings("correction", Level.NOTE, changes),
     ]
@@ -50,7 +51,7 @@ def _plan_outdated_days(office: Office, period: str) -> list[Task]:
     if not stale or any(stale.values()):  # `require_current` asks for missing readings.
         return []
     require_confirmed_restore(office)
-    backlog = plan_backlog(office, people)
+    backlog = get_mode(office).plan_backlog(people)
     return [*backlog.enrolment, *plan_settlement(office, people, {*stale, *backlog.days}, {}).tasks]
 
 
