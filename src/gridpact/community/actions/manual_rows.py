@@ -17,7 +17,7 @@ from gridpact.community.database.manual_rows import (
 )
 from gridpact.community.membership.directory import payer_named, read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.manual_rows import ENERGY_CORRECTION, is_entered, match_rows
+from gridpact.community.periods.manual_rows import ENERGY_CORRECTION, match_rows
 from gridpact.community.views.repeated_corrections import (
     check_pending_corrections,
     find_repeated,
@@ -124,7 +124,7 @@ class AddManualRow(Action[ManualRow, int]):
         if repeated := find_repeated(facts, preview):
             # The days stay, so that each keeps its VAT and the books count the amount as energy.
             with write_database(office.folder) as db:
-                save_row_text(db, repeated, preview.text)
+                save_row_text(db, repeated, preview.text, is_entered=True)
             number = repeated[0].id
         else:
             with write_database(office.folder) as db:
@@ -148,7 +148,7 @@ class WithdrawManualRow(Action[ManualRow, None]):
     def plan(self, office: Office, today: date) -> Plan[ManualRow]:
         """Find the row."""
         for row in get_mode(office).read_facts().manual_rows:
-            if row.id == self.number and not is_entered(row):
+            if row.id == self.number and not row.is_entered:
                 # The days count as corrected, so correcting them back would refund an unbilled row.
                 text = Message(
                     "This row is part of a correction. Correct the value again, or add a row with "
@@ -170,7 +170,7 @@ class WithdrawManualRow(Action[ManualRow, None]):
             replaced = list_replaced(get_mode(office).read_facts(), preview)
             text = Translator(office.settings.language).render(ENERGY_CORRECTION)
             with write_database(office.folder) as db:
-                save_row_text(db, replaced, text)
+                save_row_text(db, replaced, text, is_entered=False)
             summary = Message(
                 "Row {number} is withdrawn, and the correction that it replaced is pending again. "
                 "To undo that too, correct the value again.",

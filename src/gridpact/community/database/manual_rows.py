@@ -26,11 +26,14 @@ class ManualRow(NamedTuple):
     has_vat: bool
     days: tuple[date, date] | None = None
     """The first and last of the ended days whose energy it corrects; None for any other row."""
+    is_entered: bool = True
+    """Whether a person has added it, possibly in place of a correction of ended days."""
 
     @property
     def content(self) -> ManualRow:
         """The row without its id, which a restored office can give to another row."""
-        return self._replace(id=0, days=None)  # A document's line does not tell the days either.
+        # A document's line tells neither the days nor who has added it.
+        return self._replace(id=0, days=None, is_entered=True)
 
 
 @cache_query
@@ -44,9 +47,12 @@ def insert_manual_row(db: Connection, row: ManualRow) -> int:
     return _store_row(db, None, row)
 
 
-def save_row_text(db: Connection, rows: Sequence[ManualRow], text: str) -> None:
-    """Give stored rows another text."""
-    db.executemany("UPDATE manual_rows SET text = ? WHERE id = ?", ((text, row.id) for row in rows))
+def save_row_text(
+    db: Connection, rows: Sequence[ManualRow], text: str, *, is_entered: bool
+) -> None:
+    """Give stored corrections the text of a person's row, or their own again."""
+    query = "UPDATE manual_rows SET text = ?, is_entered = ? WHERE id = ?"
+    db.executemany(query, ((text, is_entered, row.id) for row in rows))
 
 
 def restore_manual_rows(db: Connection, rows: Sequence[ManualRow]) -> None:
@@ -68,12 +74,13 @@ def delete_manual_rows(db: Connection, member: str, row_id: int | None = None) -
 
 
 def _read_row(row: Row) -> ManualRow:
-    *values, has_vat, first_day, last_day = row
+    *values, has_vat, first_day, last_day, is_entered = row
     days = (date.fromisoformat(first_day), date.fromisoformat(last_day)) if first_day else None
-    return ManualRow._make([*values, bool(has_vat), days])
+    return ManualRow._make([*values, bool(has_vat), days, bool(is_entered)])
 
 
 def _store_row(db: Connection, row_id: int | None, row: ManualRow) -> int:
-    values = row_id, *row[1:-1], *(map(str, row.days) if row.days else (None, None))
-    query = "INSERT OR REPLACE INTO manual_rows VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
+    days = map(str, row.days) if row.days else (None, None)
+    values = row_id, *row[1:-2], *days, row.is_entered
+    query = "INSERT OR REPLACE INTO manual_rows VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
     return db.execute(query, values).lastrowid or 0

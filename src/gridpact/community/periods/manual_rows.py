@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.manual_rows import ManualRow
-from gridpact.core.text.translation import Message, Translator, list_languages
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -44,13 +44,6 @@ def match_rows(rows: Iterable[ManualRow], others: Iterable[ManualRow]) -> RowMat
         else:
             result.unmatched.append(row)
     return result
-
-
-def is_entered(row: ManualRow) -> bool:
-    """Return whether a person has added a row, possibly in place of a correction of ended days."""
-    # The community's language may have changed since the correction.
-    texts = (Translator(language).render(ENERGY_CORRECTION) for language in list_languages())
-    return row.days is None or row.text not in texts
 
 
 def parse_row(member: str, document: Document, line: Line) -> ManualRow | None:

@@ -214,9 +214,8 @@ def _plan_rows(
                 plan.missing.append(missing)
                 cents = entered.get(missing.key, 0)
             if cents:
-                plan.rows.append(
-                    ManualRow(0, member, kind, text, cents, period, has_vat=True, days=span)
-                )
+                row = ManualRow(0, member, kind, text, cents, period, has_vat=True, days=span)
+                plan.rows.append(row._replace(is_entered=False))
 
 
 def _sum_amounts(

@@ -13,7 +13,6 @@ from gridpact.community.periods.agreed_fees import get_configured_fees
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.documents import ENERGY_KINDS, KINDS
 from gridpact.community.periods.facts import BillingFacts
-from gridpact.community.periods.manual_rows import is_entered
 from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.periods.series import Series
 
@@ -85,7 +84,7 @@ def iterate_waiting_energy(
 def list_waiting_rows(office: Office, party: str = "") -> list[PendingCorrection]:
     """Return the rows of `iterate_adjustments` with their members' names."""
     facts = get_mode(office).read_facts()
-    entered = {str(row.id): row.id for row in facts.manual_rows if is_entered(row)}
+    entered = {str(row.id): row.id for row in facts.manual_rows if row.is_entered}
     return [
         PendingCorrection(
             *(series.member, facts.people[series.member].member.name, series.kind, series.issuer),

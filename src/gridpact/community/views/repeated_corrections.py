@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.types import round_to_cents
-from gridpact.community.periods.manual_rows import is_entered
 from gridpact.community.periods.series import Series
 from gridpact.community.views.corrections import iterate_adjustments, iterate_waiting_energy
 from gridpact.core.text.translation import Message, Money
@@ -25,7 +24,7 @@ if TYPE_CHECKING:
 
 def find_repeated(facts: BillingFacts, row: ManualRow) -> list[ManualRow]:
     """Return the pending corrections of ended days that bill exactly what a new row would."""
-    pending = [other for other in _list_corrections(facts, row) if not is_entered(other)]
+    pending = [other for other in _list_corrections(facts, row) if not other.is_entered]
     # One row stands for several if the VAT changes in the period, or it was corrected twice.
     for group in (pending, *([other] for other in pending)):
         has_same_vat = row.has_vat or not any(_is_taxed(facts, other) for other in group)

@@ -72,7 +72,7 @@ class RowChanges:
         self._deleted += (
             row
             for row in waiting.unmatched
-            if row.days and row._replace(text="", days=None) in billed
+            if row.days and row.content._replace(id=row.id, text="") in billed
         )
         self._added += rows
 
