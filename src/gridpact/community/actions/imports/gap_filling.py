@@ -6,7 +6,7 @@ from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
-from gridpact.community.actions.imports.importer import has_ended
+from gridpact.community.actions.imports.late_readings import has_ended
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.modes.lookup import get_mode

@@ -2,30 +2,37 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from dataclasses import replace
-from datetime import date, timedelta
+from dataclasses import dataclass, replace
+from datetime import date
 from functools import partial
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.corrections import corrections
+from gridpact.community.actions.imports.late_readings import has_ended, remove_late_readings
+from gridpact.community.actions.imports.summary import (
+    describe_files,
+    describe_invoiced_imbalance,
+    find_estimated_days,
+    find_gaps,
+    replaces_readings,
+    sum_new_wh,
+)
 from gridpact.community.actions.imports.types import Import
 from gridpact.community.actions.imports.unbilled import Unbilled, examine_unbilled
 from gridpact.community.csv_files import csv_bytes
 from gridpact.community.findings import build_stop
-from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.contract_parties import restrict_to_contracts
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.community.readings.amounts import (
     Comparison,
     compare_amounts,
     sum_ledger,
     sum_updates,
 )
+from gridpact.community.readings.backlog import Backlog
 from gridpact.community.readings.deliveries import (
     archive_cancellation,
     archive_messages,
@@ -46,7 +53,7 @@ from gridpact.community.readings.gaps import (
 )
 from gridpact.community.readings.gross_values import Overlaps, find_overlaps
 from gridpact.community.readings.import_log import hash_file, record_imported
-from gridpact.community.readings.intervals import align_intervals
+from gridpact.community.readings.intervals import AlignedReadings, align_intervals
 from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.operator_points import (
     contradictions,
@@ -71,17 +78,18 @@ from gridpact.energy.metering.folders import describe_skipped, expand_folders
 from gridpact.energy.metering.messages.content import Cause, Content
 from gridpact.energy.metering.messages.files import is_message_file, read_contents
 from gridpact.energy.metering.types import ReadOptions
-from gridpact.ledger.days.intervals import slot_wh
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
-    from gridpact.community.member_types import Person
+    from gridpact.community.member_types import Member, Person
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.ledger.days.types import MarkedEnergy
+
+    _Energies = dict[tuple[str, date], MarkedEnergy]
 
 _NAMES_MAX = 5
 """Number of files that an error lists in full."""
@@ -111,152 +119,184 @@ def import_of(
     require_issued(office)
     cancellations = list_cancellation_files(files)
     skipped_files, files = describe_skipped(files), expand_folders(files)
-    people, mode = read_people(office.folder), get_mode(office)
+    people = read_people(office.folder)
     backlog = get_mode(office).plan_backlog(people)
-    members = [item.member for item in people]
     digests = [hash_file(path) for path in files if path.is_file()]
-    contents = {path: parsed[path] for path in files if parsed and path in parsed}
-    contents |= read_contents(p for p in files if p not in contents and is_message_file(p))
-    unbilled = examine_unbilled(office, contents)
+    contents = _read_messages(files, parsed or {})
     cancellations += [path for path, content in contents.items() if content.cancellations]
-    if not (files := [path for path in files if path not in contents or contents[path].curves]):
-        plan = _plan_without_readings(contents, unbilled)
-        return plan._replace(doubts=[*skipped_files], digests=digests, cancellations=cancellations)
-    confirmed = [*mapped, *load_formats(office.folder).values()]
-    options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
-    options = replace(
-        options,
+    plan = _create_empty_plan(examine_unbilled(office, contents))._replace(
+        doubts=[*skipped_files], digests=digests, cancellations=cancellations
+    )
+    files = [path for path in files if path not in contents or contents[path].curves]
+    if not files:
+        _require_usable_messages(contents, plan.unbilled)
+        return plan
+    options = ReadOptions(
+        office.settings.time_zone,
+        form,
+        [*mapped, *load_formats(office.folder).values()],
+        fill_whole_days=False,
         list_earlier=partial(list_archived, office.folder),
         communities=read_own_ids(office),
         parsed={path: content.curves for path, content in contents.items()},
     )
-    readings, formats, about_files, skipped, absent = read_member_readings(files, members, options)
-    # Only chosen and detected profiles are remembered.
-    formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
-    warnings: list[str | Message] = [*backlog.warnings, *skipped_files, *skipped]
-    warnings += describe_unseen_directions(office, people, absent)
-    is_partial = any(file_format.delivery for file_format in formats)
-    differing: list[Difference] = []
-    reported = None
-    if readings.stated:
+    members = [item.member for item in people]
+    readings, formats, notes, skipped, absent = read_member_readings(files, members, options)
+    unseen = describe_unseen_directions(office, people, absent)
+    plan = plan._replace(
+        # Only chosen and detected profiles are remembered.
+        formats=[replace(f, basis="chosen") if f.profile in mapped else f for f in formats],
+        about_files=[*notes],
+        doubts=[*backlog.warnings, *skipped_files, *skipped, *unseen],
+    )
+    planner = _Planner(office, people, members, readings, estimates)
+    plan = planner.check_files(plan)
+    plan, aligned = planner.select_updates(plan)
+    plan = planner.compare_with_ledger(plan, aligned.imported, files, options)
+    return planner.plan_tasks(plan, aligned, backlog)
+
+
+def _read_messages(files: Sequence[Path], parsed: Mapping[Path, Content]) -> dict[Path, Content]:
+    known = {path: parsed[path] for path in files if path in parsed}
+    return known | read_contents(p for p in files if p not in known and is_message_file(p))
+
+
+@dataclass(frozen=True, slots=True)
+class _Planner:
+    """The steps from the files' readings to transactions. Each fills in its part of the plan."""
+
+    office: Office
+    people: list[Person]
+    members: list[Member]
+    readings: Readings
+    estimates: bool
+
+    def check_files(self, plan: Import) -> Import:
+        """Add the findings that need no stored readings."""
+        readings = self.readings
+        plan = plan._replace(
+            span=(readings.days[0], readings.days[-1]),
+            foreign=list(describe_other_communities(self.office, list_community_ids(plan.formats))),
+            awaits_rest=has_partial_days(readings, self.members, plan.formats),
+        )
+        if not self.estimates:
+            gaps = find_gaps(self.people, readings, self.office.settings.bills_day)
+            plan = plan._replace(gaps=gaps)
+        is_partial = any(file_format.delivery for file_format in plan.formats)
+        # A message has the registers at the grid connection, and no columns that could be renamed.
+        if not is_partial:
+            plan = plan._replace(overlaps=find_overlaps(self.office.folder, readings, self.people))
+        if not readings.stated:
+            return plan
         reported = points_of(readings)
-        warnings.extend(contradictions(reported, members, is_partial=is_partial))
+        return plan._replace(
+            doubts=[*plan.doubts, *contradictions(reported, self.members, is_partial=is_partial)],
+            differences=self._compare_allocation(is_partial=is_partial),
+            operator_points=None if is_partial else reported,
+        )
+
+    def _compare_allocation(self, *, is_partial: bool) -> list[Difference]:
         # The operator applies the key within each community id, and the table has no such groups.
-        has_one_id = len(office.settings.eda.community_ids) < 2
-        if has_one_id and not is_partial:
-            differing = mode.compare_allocation(readings, members)
-        elif has_one_id and (whole := set(map(str, list_whole_days(readings, members)))):
-            # A key's allocation depends on all metering points, and messages may have only some.
-            compared = mode.compare_allocation(readings, members)
-            differing = [item for item in compared if item.start[:10] in whole]
-    energies, ignored = find_updates(office, people, readings, estimates=estimates)
-    ended = {day for day in {day for _, day in energies} if has_ended(office, day)}
-    if late := {day for day in ended if not _matches_settled_sums(office, day, energies)}:
-        warnings.append(
-            Message(
-                "readings from {first} to {last} come too late: those days can no longer be "
-                "corrected",
-                first=Plain(min(late)),
-                last=Plain(max(late)),
-            )
-            if len(late) > 1
-            else Message(
-                "readings of {day} come too late: those days can no longer be corrected",
-                day=Plain(min(late)),
-            )
+        if len(self.office.settings.eda.community_ids) > 1:
+            return []
+        compare = partial(get_mode(self.office).compare_allocation, self.readings, self.members)
+        if not is_partial:
+            return compare()
+        # A key's allocation depends on all metering points, and messages may have only some.
+        whole = set(map(str, list_whole_days(self.readings, self.members)))
+        return [item for item in compare() if item.start[:10] in whole] if whole else []
+
+    def select_updates(self, plan: Import) -> tuple[Import, AlignedReadings]:
+        """Find the new or changed readings of open days, with one interval for each day."""
+        office = self.office
+        found, ignored = find_updates(office, self.people, self.readings, estimates=self.estimates)
+        energies, late = remove_late_readings(office, found)
+        aligned = align_intervals(office, self.people, energies, unsettled_days(office))
+        days = {day for _, day in aligned.imported}
+        warnings = [*plan.doubts, *late]
+        notes = [
+            *plan.about_files,
+            *describe_skipped_days(office, self.people, self.readings, days),
+            *describe_files(office, self.readings, plan.formats, len(plan.cancellations)),
+        ]
+        if aligned.days:
+            # If other members' stored readings lose detail, the inbox leaves the file to a person.
+            (warnings if aligned.stored else notes).append(aligned.describe())
+        return plan._replace(ignored=ignored, doubts=warnings, about_files=notes), aligned
+
+    def compare_with_ledger(
+        self, plan: Import, energies: _Energies, files: Sequence[Path], options: ReadOptions
+    ) -> Import:
+        """Add the signs that readings are implausible, or older than the stored ones."""
+        office = self.office
+        updates = sum_updates(office, energies)
+        history = sum_ledger(office, near=updates)
+        # Messages state when they were created, so only a table can be older without showing it.
+        has_tables = not all(file_format.delivery for file_format in plan.formats)
+        replacements = describe_replacements(office, self.people, energies) if has_tables else ()
+        return plan._replace(
+            comparison=compare_amounts(self.members, updates, history),
+            shapes=check_shapes(self.members, updates, history),
+            unknown_age=list(describe_unknown_age(office, self.members, plan.formats, energies)),
+            replacements=list(replacements),
+            repeats=list(describe_repeated_tables(office, self.people, files, options, energies)),
         )
-    energies = {key: energy for key, energy in energies.items() if key[1] not in ended}
-    unsettled = unsettled_days(office)
-    aligned = align_intervals(office, people, energies, unsettled)
-    energies = aligned.imported
-    notes: list[str | Message] = [*about_files]
-    notes += describe_skipped_days(office, people, readings, {day for _, day in energies})
-    bills_day = office.settings.bills_day
-    if (first := office.settings.first_billed_day) and readings.days[0] < first:
-        notes.append(Message("Readings before {day} are stored, but never billed.", day=first))
-    if cancellations:
-        notes.append(
-            Message(
-                "{count} file with cancellations is copied too.",
-                "{count} files with cancellations are copied too.",
-                count=len(cancellations),
-            )
+
+    def plan_tasks(self, plan: Import, aligned: AlignedReadings, backlog: Backlog) -> Import:
+        """Add the transactions that report and settle the days, and their effects."""
+        office = self.office
+        people = self.people
+        mode = get_mode(office)
+        bills_day = office.settings.bills_day
+        energies = aligned.imported | aligned.stored
+        silent = silent_days(office, people, {day for _, day in energies})
+        if self.estimates:
+            energies = self._add_estimates(energies)
+        changed = {day for _, day in energies}
+        # An interrupted import may have left readings that no settlement has followed.
+        due = {*changed, *silent, *unsettled_days(office), *backlog.days}
+        settlements = plan_settlement(office, people, due, energies)
+        tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
+        tasks += mode.plan_day_billing(tasks)
+        warnings = [*plan.doubts]
+        if self.readings.stated:
+            billed = list(filter(bills_day, changed))
+            warnings += mode.describe_unbilled_energy(people, billed, tasks)
+        new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
+        taken_wh, fed_in_wh = sum_new_wh(office, new)
+        return plan._replace(
+            days=sorted(changed.difference(silent)),
+            taken_wh=taken_wh,
+            fed_in_wh=fed_in_wh,
+            settled=sorted(changed.difference(settlements.waiting)),
+            waiting={day: names for day, names in settlements.waiting.items() if bills_day(day)},
+            silent=silent,
+            estimated=find_estimated_days(office, people, energies),
+            marks=find_marks(office, people, list(filter(bills_day, self.readings.days)), energies),
+            doubts=warnings,
+            tasks=tasks,
+            changes=list(corrections(office, people, tasks)),
+            totals=sum_updates(office, new),
+            replaces=replaces_readings(office, energies),
+            imbalance=describe_invoiced_imbalance(office, people, energies),
         )
-    if any(file_format.overrides_unit for file_format in formats):
-        notes.append(Message("The unit contradicts the file, so it applies to this import only."))
-    if aligned.days:
-        # If other members' stored readings lose detail, the inbox leaves the file to a person.
-        (warnings if aligned.stored else notes).append(aligned.describe())
-    updates = sum_updates(office, energies)
-    history = sum_ledger(office, near=updates)
-    comparison = compare_amounts(members, updates, history)
-    unknown_age = list(describe_unknown_age(office, members, formats, energies))
-    # Messages state when they were created, so only a table can be older without showing it.
-    has_tables = not all(file_format.delivery for file_format in formats)
-    replacements = list(describe_replacements(office, people, energies)) if has_tables else []
-    repeats = list(describe_repeated_tables(office, people, files, options, energies))
-    energies |= aligned.stored
-    silent = silent_days(office, people, {day for _, day in energies})
-    if estimates and (span := days_with_readings(office, {day for _, day in energies})):
-        filled = with_estimates(office, restrict_to_contracts(office, people), energies, span)
-        wanted = {day for day in span if bills_day(day) or day in readings.days}
-        energies = {
+
+    def _add_estimates(self, energies: _Energies) -> _Energies:
+        office = self.office
+        span = days_with_readings(office, {day for _, day in energies})
+        if not span:
+            return energies
+        filled = with_estimates(office, restrict_to_contracts(office, self.people), energies, span)
+        wanted = {d for d in span if office.settings.bills_day(d) or d in self.readings.days}
+        return {
             key: item
             for key, item in filled.items()
             if key[1] in wanted and not has_ended(office, key[1])
         }
-    estimated = _find_estimated_days(office, people, energies)
-    changed = {day for _, day in energies}
-    days = sorted(changed.difference(silent))
-    # An interrupted import may have left readings that no settlement has followed.
-    settlements = plan_settlement(
-        office, people, {*changed, *silent, *unsettled, *backlog.days}, energies
-    )
-    tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
-    tasks += mode.plan_day_billing(tasks)
-    if readings.stated:
-        warnings += mode.describe_unbilled_energy(people, list(filter(bills_day, changed)), tasks)
-    new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
-    taken_wh, fed_in_wh = _sums_wh(office, new)
-    return Import(
-        days=days,
-        taken_wh=taken_wh,
-        fed_in_wh=fed_in_wh,
-        settled=sorted(changed.difference(settlements.waiting)),
-        waiting={day: names for day, names in settlements.waiting.items() if bills_day(day)},
-        silent=silent,
-        estimated=estimated,
-        marks=find_marks(office, people, list(filter(bills_day, readings.days)), energies),
-        ignored=ignored,
-        about_files=notes,
-        gaps={} if estimates else _find_gaps(people, readings, bills_day),
-        doubts=warnings,
-        foreign=list(describe_other_communities(office, list_community_ids(formats))),
-        # A message has the registers at the grid connection, and no columns that could be renamed.
-        overlaps=Overlaps() if is_partial else find_overlaps(office.folder, readings, people),
-        differences=differing,
-        tasks=tasks,
-        operator_points=None if is_partial else reported,
-        changes=list(corrections(office, people, tasks)),
-        comparison=comparison,
-        shapes=check_shapes(members, updates, history),
-        totals=sum_updates(office, new),
-        replaces=_replaces_readings(office, energies),
-        awaits_rest=has_partial_days(readings, members, formats),
-        unknown_age=unknown_age,
-        replacements=replacements,
-        repeats=repeats,
-        imbalance=_describe_invoiced_imbalance(office, people, energies),
-        span=(readings.days[0], readings.days[-1]),
-        formats=formats,
-        digests=digests,
-        cancellations=cancellations,
-        unbilled=unbilled,
-    )
 
 
-def _plan_without_readings(contents: Mapping[Path, Content], unbilled: Unbilled) -> Import:
-    """Return the import of messages that are only recorded or set aside."""
+def _require_usable_messages(contents: Mapping[Path, Content], unbilled: Unbilled) -> None:
+    """Reject files without readings, unless they are messages to record or to set aside."""
     problems = [
         Problem(path.name, text)
         for path, content in contents.items()
@@ -266,6 +306,9 @@ def _plan_without_readings(contents: Mapping[Path, Content], unbilled: Unbilled)
         raise InputError(
             problems or [Problem(Message("files"), Message("no meter file was given"))]
         )
+
+
+def _create_empty_plan(unbilled: Unbilled) -> Import:
     return Import(
         days=[],
         taken_wh=0,
@@ -345,102 +388,3 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
     new_formats = [] if plan.withholds_format else remember_formats(office.folder, plan.formats)
     record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
     return new_formats
-
-
-def _describe_invoiced_imbalance(
-    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
-) -> list[Message]:
-    """Warn of one-sided corrections. Open days arrive in pieces, so only `close` checks them."""
-    issued = office.issued_periods()
-    days = [
-        day
-        for day in {day for _, day in energies}
-        if office.settings.period(day) in issued
-        and (settled := settled_day(office, day))
-        and settled.stated
-    ]
-    return list(describe_imbalance(office, people, days, energies))
-
-
-def _replaces_readings(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
-    stored = ((energy_of(office, *key), energy) for key, energy in energies.items())
-    return any(point not in new.points for old, new in stored if old for point in old.points)
-
-
-def _sums_wh(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> tuple[int, int]:
-    """Return the total consumption and feed-in of the new or changed readings."""
-    taken_wh = given_wh = 0
-    for (member, day), energy in energies.items():
-        stored = energy_of(office, member, day)
-        for point in energy.points:
-            if stored is None or point not in stored.points:
-                taken_wh += sum(point.taken_wh)
-                given_wh += sum(point.given_wh)
-    return taken_wh, given_wh
-
-
-def _find_estimated_days(
-    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
-) -> dict[date, list[str]]:
-    """Return, by day, the members with a metering point whose new readings are all estimates."""
-    names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
-    for (member, day), energy in energies.items():
-        stored = energy_of(office, member, day)
-        if any(
-            len(item.estimated) == len(item.taken_wh or item.given_wh)
-            for item in energy.points
-            if stored is None or item not in stored.points
-        ):
-            by_day[day].append(names[member])
-    return dict(by_day)
-
-
-def _matches_settled_sums(
-    office: Office, day: date, energies: Mapping[tuple[str, date], MarkedEnergy]
-) -> bool:
-    """Return whether these readings match the ledger's sums for a day that has ended."""
-    settled = settled_day(office, day)
-    points = [point for (_, at), energy in energies.items() if at == day for point in energy.points]
-    # The ledger's sums are by slot, and the files may have another interval.
-    return settled is not None and all(
-        total_wh == sum(slot_wh(column, len(sums), slot, slot + 1) for column in columns)
-        for sums, columns in (
-            (settled.taken_wh, [point.taken_wh for point in points]),
-            (settled.given_wh, [point.given_wh for point in points]),
-        )
-        for slot, total_wh in enumerate(sums)
-    )
-
-
-def _find_gaps(
-    people: Sequence[Person], readings: Readings, bills_day: Callable[[date], bool]
-) -> dict[date, list[str]]:
-    """Return, by billed day, the members whose readings cover only part of the day."""
-    rows = {point_id(point): row for row, point in enumerate(readings.points)}
-    ends = [*readings.firsts[1:], len(readings.starts_s)]
-    by_day = {}
-    for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
-        unread = readings.unread[:, first:end]
-        is_partial = (unread.max(axis=1) & ~unread.min(axis=1)).tolist()
-        partial_points = {point for point, row in rows.items() if is_partial[row]}
-        names = [
-            person.member.name
-            for person in people
-            if any(
-                point_id(holding.point) in partial_points
-                and holding.first_day <= day <= holding.last_day
-                for holding in person.member.holdings
-            )
-        ]
-        if names and bills_day(day):
-            by_day[day] = names
-    return by_day
-
-
-def has_ended(office: Office, day: date) -> bool:
-    """Return whether a day can no longer be corrected."""
-    settled = settled_day(office, day)
-    if settled is not None:
-        return bool(settled.ended)
-    firsts = [office.settings.days_of(period)[0] for period in office.issued_periods()]
-    return bool(firsts) and day < min(firsts) - timedelta(office.settings.correction_days)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.imports.importer import has_ended, import_of
+from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.imports.late_readings import has_ended
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.member_types import key_of
 from gridpact.community.membership.directory import read_people

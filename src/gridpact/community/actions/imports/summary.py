@@ -1,0 +1,113 @@
+"""The sums, gaps and notes with which an import describes its readings."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date
+from typing import TYPE_CHECKING
+
+from gridpact.community.ledger_days import energy_of, settled_day
+from gridpact.community.membership.terms import point_id
+from gridpact.community.readings.allocation_balance import describe_imbalance
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.community.readings.series import Readings
+    from gridpact.energy.metering.types import FileFormat
+    from gridpact.ledger.days.types import MarkedEnergy
+
+
+def describe_files(
+    office: Office, readings: Readings, formats: Sequence[FileFormat], cancellation_count: int
+) -> Iterator[Message]:
+    """Yield the notes on what happens to the files, apart from billing them."""
+    if (first := office.settings.first_billed_day) and readings.days[0] < first:
+        yield Message("Readings before {day} are stored, but never billed.", day=first)
+    if cancellation_count:
+        yield Message(
+            "{count} file with cancellations is copied too.",
+            "{count} files with cancellations are copied too.",
+            count=cancellation_count,
+        )
+    if any(file_format.overrides_unit for file_format in formats):
+        yield Message("The unit contradicts the file, so it applies to this import only.")
+
+
+def describe_invoiced_imbalance(
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> list[Message]:
+    """Warn of one-sided corrections. Open days arrive in pieces, so only `close` checks them."""
+    issued = office.issued_periods()
+    days = [
+        day
+        for day in {day for _, day in energies}
+        if office.settings.period(day) in issued
+        and (settled := settled_day(office, day))
+        and settled.stated
+    ]
+    return list(describe_imbalance(office, people, days, energies))
+
+
+def replaces_readings(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
+    """Return whether any stored readings change."""
+    stored = ((energy_of(office, *key), energy) for key, energy in energies.items())
+    return any(point not in new.points for old, new in stored if old for point in old.points)
+
+
+def sum_new_wh(
+    office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> tuple[int, int]:
+    """Return the total consumption and feed-in of the new or changed readings."""
+    taken_wh = given_wh = 0
+    for (member, day), energy in energies.items():
+        stored = energy_of(office, member, day)
+        for point in energy.points:
+            if stored is None or point not in stored.points:
+                taken_wh += sum(point.taken_wh)
+                given_wh += sum(point.given_wh)
+    return taken_wh, given_wh
+
+
+def find_estimated_days(
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> dict[date, list[str]]:
+    """Return, by day, the members with a metering point whose new readings are all estimates."""
+    names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
+    for (member, day), energy in energies.items():
+        stored = energy_of(office, member, day)
+        if any(
+            len(item.estimated) == len(item.taken_wh or item.given_wh)
+            for item in energy.points
+            if stored is None or item not in stored.points
+        ):
+            by_day[day].append(names[member])
+    return dict(by_day)
+
+
+def find_gaps(
+    people: Sequence[Person], readings: Readings, bills_day: Callable[[date], bool]
+) -> dict[date, list[str]]:
+    """Return, by billed day, the members whose readings cover only part of the day."""
+    rows = {point_id(point): row for row, point in enumerate(readings.points)}
+    ends = [*readings.firsts[1:], len(readings.starts_s)]
+    by_day = {}
+    for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
+        unread = readings.unread[:, first:end]
+        is_partial = (unread.max(axis=1) & ~unread.min(axis=1)).tolist()
+        partial_points = {point for point, row in rows.items() if is_partial[row]}
+        names = [
+            person.member.name
+            for person in people
+            if any(
+                point_id(holding.point) in partial_points
+                and holding.first_day <= day <= holding.last_day
+                for holding in person.member.holdings
+            )
+        ]
+        if names and bills_day(day):
+            by_day[day] = names
+    return by_day
