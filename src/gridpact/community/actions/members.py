@@ -324,6 +324,7 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
         ),
         *list_findings("member_incomplete", Level.CONFIRM, update.obstacles),
         *list_findings("member_remark", Level.WARNING, update.remarks),
+        *list_findings("member_remark", Level.NOTE, update.notes),
         *list_findings("correction", Level.NOTE, (item.describe() for item in update.changes)),
         *note_further_corrections(office, update.tasks),
     ]

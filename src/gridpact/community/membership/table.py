@@ -82,6 +82,8 @@ class MemberTable(NamedTuple):
     questions: list[ColumnQuestion]
     marks_own: bool = False
     """Whether a column says which rows are the community's own."""
+    member_warnings: Sequence[Sequence[Message]] = ()
+    """For each entry, the part of `warnings` that is about its details."""
 
     @property
     def members(self) -> list[Member]:
@@ -152,6 +154,7 @@ def read_members(
     for key in ("percent", "share"):
         warnings += mark_percentages(rows, key, is_text=table.row_term == "line")
     reader = MemberReader(country, profile, has_vat_id, warnings)
+    member_warnings = []
     entries, terms = [], defaultdict(list)
     for name, group in group_rows(rows):
         holdings = []
@@ -160,7 +163,9 @@ def read_members(
                 holdings.append(holding)
                 if holding.takes_part:
                     terms[key_of(holding.point)].append((holding, name, row))
+        earlier_count = len(warnings)
         line, member = group[0].line, reader.read(name, group, holdings)
+        member_warnings.append(warnings[earlier_count:])
         entries.append(TableEntry(member, line, problem_log.place(line), read_site(name, group)))
     for point_terms in terms.values():
         _check_overlaps(point_terms)
@@ -180,7 +185,9 @@ def read_members(
             )
             problems.insert(0, Problem(path.name, message))
         raise InputError(problems)
-    return MemberTable(entries, language, unused, warnings, mapping, questions, "own" in columns)
+    return MemberTable(
+        entries, language, unused, warnings, mapping, questions, "own" in columns, member_warnings
+    )
 
 
 def find_columns(

@@ -14,6 +14,7 @@ from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.database.replaced_values import read_replaced_values
+from gridpact.community.findings import Level
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.questions import list_questions
@@ -130,3 +131,16 @@ def test_without_fixed_shares_only_the_factor_needs_a_first_day(office):
     assert enter(folder, {"share": "9%", "participation": "50%"}) == ["first-day:members.factor"]
     Community(folder).apply(SetFirstDay("members.factor", DAYS[2]))
     assert sum_cents(folder) == (8 + 8 + 4) * 12
+
+
+def test_a_remark_on_a_member_is_a_warning_only_when_that_member_changes(office):
+    folder = start(office, {"share": 100, "mandate date": "2026-01-01"})
+    path = folder.parent / "members.csv"
+
+    def list_levels():
+        findings = Community(folder).plan(ImportMembers(path)).findings
+        return [finding.level for finding in findings if finding.code == "member_remark"]
+
+    assert list_levels() == [Level.NOTE]
+    path.write_text(path.read_text("utf-8").replace("Ada", "Ada Moser"), "utf-8")
+    assert list_levels() == [Level.WARNING]

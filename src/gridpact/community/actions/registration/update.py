@@ -94,6 +94,8 @@ class Update(NamedTuple):
     """The names of the table's columns that are not read."""
     replaced: Sequence[ReplacedValue] = ()
     """The members' values before the change, by which an older table is recognised later."""
+    notes: Sequence[Message] = ()
+    """Remarks on members that do not change. They were warnings when those were entered."""
 
     @property
     def corrections(self) -> list[str]:
@@ -128,8 +130,17 @@ def update_of(office: Office, path: Path, columns: Mapping[str, str] | None = No
     if not table.marks_own:  # Another program's export never has the column.
         people = keep_ownership(known, people)
     update = plan_update(correct_open_tariffs(office), known, people, table.entries)
+    stored = {person.id: person.member for person in known}
+    notes = [
+        text
+        for person, texts in zip(people, table.member_warnings, strict=False)
+        if stored.get(person.id) == person.member
+        for text in texts
+    ]
+    warnings = [text for text in _warn_about_table(office, table, people) if text not in notes]
     return update._replace(
-        remarks=[*_warn_about_table(office, table, people), *update.remarks],
+        remarks=[*warnings, *update.remarks],
+        notes=notes,
         obstacles=list_obstacles(office, people),
         mapping=table.mapping,
         questions=table.questions,
