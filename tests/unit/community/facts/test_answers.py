@@ -83,6 +83,8 @@ def write_table(price="", group="full", status="private"):
         f'Ben;{BEN};Verbrauch;{DAYS[0]};{DAYS[1]};social;;"{group}";',
         f'Sun;{SUN};Erzeugung;{DAYS[0]};{DAYS[1]};;;;"{status}"',
     ]
+    if not price:  # A new row gives the price its first day.
+        rows[:2] = [f"Ada;{ADA};Verbrauch;{DAYS[0]};{DAYS[1]};;;;"]
     head = "Name;Zählpunkt;Richtung;von;bis;Tarif;Preis ct/kWh;Mitgliedstarif;USt-Status"
     lines = (f"{row};Weg 1;4020;Linz;ATU12345675\n" for row in rows)
     return f"{head};Straße;PLZ;Ort;UID\n{''.join(lines)}"
