@@ -22,11 +22,12 @@ from tests.properties.office_trading_driver import TradingSequence
 from tests.support.accountant_books import compare_with_books
 from tests.support.document_rules import broken_rules
 
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.membership.directory import read_people

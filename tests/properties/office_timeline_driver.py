@@ -16,12 +16,13 @@ from tests.properties.office_timeline_model import CHOICES, DAYS, FACT_OF, FACTS
 
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.differences import AnswerDifferences
-from gridpact.community.actions.execution import Request, apply_plan, make_plan
+from gridpact.community.actions.execution import apply_plan, make_plan
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.issuance.close import preview
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
 from gridpact.community.office import KEY, SETTINGS, Office

@@ -25,8 +25,9 @@ from tests.support.monthly_run import (
     serve_mail,
 )
 
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.actions.requests import Request
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.periods.mail import letters_of
 from gridpact.community.periods.run_log import read_runs

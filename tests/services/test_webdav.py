@@ -31,10 +31,11 @@ from tests.support.webdav_server import PASSWORD, run_webdav_server
 
 from gridpact.community.actions.backups.restoration import stage_copy
 from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
 from gridpact.community.actions.office_copy import ChooseTarget
 from gridpact.community.actions.office_key import new_code
+from gridpact.community.actions.requests import Request
 from gridpact.community.office import KEY, Office
 from gridpact.community.targets import types, webdav
 from gridpact.community.targets.local_state import read_choice, read_failure

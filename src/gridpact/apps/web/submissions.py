@@ -13,7 +13,7 @@ from secrets import token_urlsafe
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.request_context import RequestContext
-from gridpact.community.actions.execution import Request
+from gridpact.community.actions.requests import Request
 
 if TYPE_CHECKING:
     from gridpact.apps.web.data.jobs import Job

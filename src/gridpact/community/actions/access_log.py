@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from datetime import datetime
     from pathlib import Path
 
-    from gridpact.community.actions.execution import Request
+    from gridpact.community.actions.requests import Request
 
 
 @contextmanager

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import getpass
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from secrets import token_hex
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gridpact.community import clock
 from gridpact.community.actions.accepted_timeline import record_timeline
 from gridpact.community.actions.backups.copier import (
     detect_older_records,
@@ -16,8 +13,8 @@ from gridpact.community.actions.backups.copier import (
     secure_records,
 )
 from gridpact.community.actions.backups.target_copier import update_target
+from gridpact.community.actions.requests import Request
 from gridpact.community.database.requests import (
-    Channel,
     LoggedRequest,
     delete_request,
     finish_request,
@@ -34,7 +31,6 @@ from gridpact.community.views.office_copy import (
     list_held_back,
     require_current_office,
 )
-from gridpact.core.codec import sha256
 from gridpact.core.errors import GridpactError, InputError, Problem, StoreError
 from gridpact.core.text.translation import Message
 from gridpact.node.client.outages import NodeDownError
@@ -52,59 +48,11 @@ if TYPE_CHECKING:
         Session,
     )
     from gridpact.community.findings import Finding
-    from gridpact.community.office import Office
 
 _PARTLY_DONE = Message(
     "Earlier steps of this request are stored. Repeating it completes the rest, and does nothing "
     "twice."
 )
-
-
-@dataclass(frozen=True, slots=True)
-class Request:
-    """The origin of an action."""
-
-    channel: Channel
-    author: str
-    id: str = field(default_factory=token_hex)
-    """A value that is the same if the request is sent again, and otherwise unique."""
-    values: str = field(default="", repr=False)
-    """The request's input in any form. With other values, a repeated id is a new request."""
-
-    @property
-    def hashed_id(self) -> str:
-        """The id as it is stored. Ids of different authors never collide."""
-        return sha256(repr((self.channel, self.author, self.id)).encode()).hex()
-
-    @property
-    def fingerprint(self) -> str:
-        """A hash of the values. The id is not stored, so it keeps them from being guessed."""
-        return sha256(repr((self.id, self.values)).encode()).hex()
-
-
-def get_system_user() -> str:
-    """Return the name of the operating system's user, the author of commands and programs."""
-    try:
-        return getpass.getuser()
-    except (KeyError, OSError):  # A container's user may have no name.
-        return "unknown"
-
-
-def log_event(office: Office, name: str, title: Message, summary: Message) -> None:
-    """Add a line to the history for a change that does not run as an action, such as a restore."""
-    request = Request("command", get_system_user())
-    row = LoggedRequest(
-        number=0,
-        id=request.hashed_id,
-        fingerprint=request.fingerprint,
-        time=clock.now(office),
-        channel=request.channel,
-        author=request.author,
-        action=name,
-        title=title,
-        member="",
-    )
-    finish_request(office.folder, insert_request(office.folder, row), summary, [])
 
 
 def find_outcome(folder: Path, request: Request) -> LoggedRequest | None:

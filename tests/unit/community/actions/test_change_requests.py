@@ -21,10 +21,11 @@ from gridpact.community.actions.change_requests import (
     WithdrawChange,
 )
 from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.preferences import SavePreferences
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing.types import Mandate
 from gridpact.community.membership.change_requests import find_request, list_own_requests

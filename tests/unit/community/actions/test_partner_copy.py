@@ -27,12 +27,13 @@ from gridpact.apps.cli.office import takeover as commands
 from gridpact.community.actions.backups import takeover
 from gridpact.community.actions.backups.copier import update_copy
 from gridpact.community.actions.backups.records import is_record, stamp_records
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
 from gridpact.community.actions.node_key import NodeKey
 from gridpact.community.actions.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.reminders import SendReminders
+from gridpact.community.actions.requests import Request
 from gridpact.community.agents import may_sign_for, open_author
 from gridpact.community.database.requests import select_requests
 from gridpact.community.database.versions import DATABASE, REVISION

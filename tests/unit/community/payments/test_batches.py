@@ -13,10 +13,11 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
 from gridpact.community.actions.payments import BookPayments, CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind, SendReminders
+from gridpact.community.actions.requests import Request
 from gridpact.community.banking import BatchItem, batch_of
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database

@@ -15,7 +15,8 @@ from tests.support.sepa_office import (
 )
 
 from gridpact.community.actions.bookings import book
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.unexecuted import MarkNotExecuted
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import batches_of, dues, unconfirmed_refunds

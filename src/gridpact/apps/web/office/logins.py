@@ -12,13 +12,8 @@ from litestar.params import FromPath
 from gridpact.apps.web.accounts import Account, Role
 from gridpact.apps.web.auth import FRESH_S, require_fresh_sign_in
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.office.members.access import (
-    ACCESS,
-    can_mail,
-    log_change,
-    mail_link,
-    show_link,
-)
+from gridpact.apps.web.office.access_log import log_change
+from gridpact.apps.web.office.members.access import ACCESS, can_mail, mail_link, show_link
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context

@@ -21,8 +21,8 @@ from gridpact.community.actions.backups.folders import check_copy
 from gridpact.community.actions.backups.generations import report_damage, unpack_first_good
 from gridpact.community.actions.backups.records import is_kept
 from gridpact.community.actions.backups.target_copier import Basis, attach_target, update_target
-from gridpact.community.actions.execution import log_event
 from gridpact.community.actions.office_key import open_recovery_file
+from gridpact.community.actions.requests import log_event
 from gridpact.community.creation import require_empty
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database

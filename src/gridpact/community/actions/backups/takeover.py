@@ -24,8 +24,8 @@ from gridpact.community.actions.backups.takeover_keys import (
     require_key_file,
 )
 from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.execution import log_event
 from gridpact.community.actions.office_key import new_code
+from gridpact.community.actions.requests import log_event
 from gridpact.community.agents import may_sign_for
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.folder_lock import lock_folder

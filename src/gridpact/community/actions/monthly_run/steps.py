@@ -15,8 +15,9 @@ from msgspec.structs import replace
 from gridpact.community.actions.backups.schedule import read_schedule, run_backup
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing import ClosePeriod, SendDocuments, hash_documents
-from gridpact.community.actions.execution import Request, apply_plan, make_plan, perform
+from gridpact.community.actions.execution import apply_plan, make_plan, perform
 from gridpact.community.actions.payments import CreateBankFiles
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.database.requests import select_requests
 from gridpact.community.demo_guard import is_demo

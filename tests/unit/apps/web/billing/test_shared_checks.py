@@ -21,11 +21,12 @@ from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.payments import RecordCashPayment
+from gridpact.community.actions.requests import Request
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.membership.directory import read_people

@@ -13,7 +13,8 @@ from tests.unit.apps.web.office_client import ended
 from gridpact.apps.web.office.launch import circulars as pages
 from gridpact.community.actions import circulars
 from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.membership.circulars import read_circulars
 from gridpact.community.membership.directory import read_people

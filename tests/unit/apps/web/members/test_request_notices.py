@@ -17,7 +17,8 @@ from tests.support.monthly_run import (
 from tests.support.sepa_office import build_office
 
 from gridpact.community.actions.change_requests import RequestChange
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
+from gridpact.community.actions.requests import Request
 from gridpact.community.membership.applications import store_application
 
 DAY = date(2026, 6, 30)

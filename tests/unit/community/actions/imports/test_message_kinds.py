@@ -38,9 +38,10 @@ from tests.unit.community.actions.imports.test_deliveries import (
 )
 
 from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.execution import Request, perform, require_no_warnings
+from gridpact.community.actions.execution import perform, require_no_warnings
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.questions import LeaveAsItIs
+from gridpact.community.actions.requests import Request
 from gridpact.community.database.operator_totals import read_operator_totals
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.directory import read_people

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.apps.web.office.run_link import locate_run
 from gridpact.community.actions.issuance.readiness import check_readiness
 from gridpact.community.views.periods import State, find_state, list_period_names
 from gridpact.core.text.translation import DayRange
@@ -49,11 +50,6 @@ class Period(NamedTuple):
     def documents(self) -> list[Document]:
         """The issued documents, in the order of their numbers."""
         return [document for bill in self.bills for document in bill.documents]
-
-
-def locate_run(period: str) -> str:
-    """Return the address of a period's monthly run."""
-    return f"{PATH}/{period}/run"
 
 
 def check_periods(

@@ -15,13 +15,14 @@ from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.billing import run_state
 from gridpact.apps.web.office.billing.amounts import build_rows, sum_documents
-from gridpact.apps.web.office.billing.periods import PATH, locate_run
+from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.payments.statements import book_or_preview
+from gridpact.apps.web.office.run_link import locate_run
 from gridpact.apps.web.office.tasks import list_open_tasks
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.backups.schedule import read_schedule
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import (
     ApproveRun,
     ContinueRun,
@@ -31,6 +32,7 @@ from gridpact.community.actions.monthly_run.approval import (
 )
 from gridpact.community.actions.monthly_run.steps import Report, read_step_findings
 from gridpact.community.actions.payments import CreateBankFiles
+from gridpact.community.actions.requests import Request
 from gridpact.community.findings import Level
 from gridpact.community.payments.held_files import locate_file
 from gridpact.community.periods.run_log import read_runs

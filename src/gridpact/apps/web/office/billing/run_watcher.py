@@ -15,9 +15,9 @@ from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.office.billing import run_state
-from gridpact.apps.web.office.billing.periods import locate_run
 from gridpact.apps.web.office.members.lookup import PATH as MEMBERS
-from gridpact.community.actions.execution import Request, perform
+from gridpact.apps.web.office.run_link import locate_run
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run import notices
 from gridpact.community.actions.monthly_run.approval import (
     ApproveRun,
@@ -27,6 +27,7 @@ from gridpact.community.actions.monthly_run.approval import (
 from gridpact.community.actions.monthly_run.request_notices import describe_requests
 from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.payments import BookPayments
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing import Party
 from gridpact.community.mail_server import Mailer, address_of

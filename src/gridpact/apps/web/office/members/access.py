@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import nullcontext
 from typing import Any
 
 from litestar import Response, post
@@ -11,13 +11,11 @@ from litestar.params import FromPath
 from gridpact.apps.web.accounts import INVITED_S, Role
 from gridpact.apps.web.addresses import is_local
 from gridpact.apps.web.invitations import invite
+from gridpact.apps.web.office.access_log import log_change
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.roles import describe_invitation
-from gridpact.apps.web.submissions import name_author
-from gridpact.community.actions.access_log import log_access_change
-from gridpact.community.actions.execution import Request
 from gridpact.community.invoicing import Party
 from gridpact.community.mail_server import address_of, send_text
 from gridpact.core.errors import InputError, Problem
@@ -37,12 +35,6 @@ def can_mail(context: RequestContext, party: Party | None = None) -> bool:
     has_server = bool(context.community.read().office.settings.mail.server)
     has_address = party is None or bool(address_of(party))
     return has_server and has_address and not is_local(context.address)
-
-
-def log_change(context: RequestContext, summary: Message) -> AbstractContextManager[None]:
-    """Return a block whose change appears in the history under the current user's name."""
-    request = Request("web", name_author(context))
-    return log_access_change(context.folder.path, request, context.now, summary)
 
 
 @post("/members/{member_id:str}/invitation", sync_to_thread=True)

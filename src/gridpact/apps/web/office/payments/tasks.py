@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.office.billing.periods import locate_run
 from gridpact.apps.web.office.payments.amount_links import PATH, locate_amount
+from gridpact.apps.web.office.run_link import locate_run
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.actions.reminders import describe_extent
 from gridpact.community.payments.debit_history import UNKNOWN_REASON

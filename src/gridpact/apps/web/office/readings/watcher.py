@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING
 from litestar.concurrency import sync_to_thread
 
 from gridpact.community import clock
-from gridpact.community.actions.execution import Request, perform
+from gridpact.community.actions.execution import perform
 from gridpact.community.actions.mailbox import FetchMail
 from gridpact.community.actions.readings import ProcessInbox
+from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.ledger_days import unsettled_days

@@ -11,7 +11,7 @@ from litestar.concurrency import sync_to_thread
 from gridpact.apps.web.auth import HASHING, PASSWORD_RULE, describe_wait
 from gridpact.apps.web.errors import list_problems
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.office.members.access import log_change
+from gridpact.apps.web.office.access_log import log_change
 from gridpact.apps.web.passwords import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
