@@ -9,9 +9,9 @@ from tests.support.searches import cases
 from tests.support.sepa_office import DAYS, TABLE, configure
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import account_items
-from gridpact.community.periods.issue_log import issued_documents
 
 NIGHTS = {
     # The invoices are issued while it is still the old year in UTC.

@@ -20,7 +20,7 @@ import numpy as np
 import gridpact
 from gridpact.community.invoicing.types import Party
 from gridpact.community.member_types import Holding, Member
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.community.readings.amounts import CONSUMPTION, FEED_IN, HISTORY_DAYS, sum_intervals
 from gridpact.community.readings.shapes import SILENT_DAYS, check_shapes
 from gridpact.energy.metering.plausibility import find_dropouts

@@ -33,8 +33,8 @@ from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.folder_lock import lock_folder
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import format_member
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY
 from gridpact.community.views.office_copy import check_target

@@ -41,7 +41,7 @@ INCLUDED = (
     "ledger/settlement/*.py",
     "community/bill*.py",
     "community/tariffs/*.py",
-    "community/periods/*.py",
+    "community/billing/*.py",
     "community/facts/*.py",
     "community/actions/bookings.py",
     "community/actions/corrections.py",
@@ -96,12 +96,12 @@ TESTS = (
     "tests/unit/community/database",
     "tests/unit/community/invoicing",
     "tests/unit/community/payments",
-    "tests/unit/community/periods",
+    "tests/unit/community/billing",
     "tests/unit/community/tariffs",
-    "tests/unit/community/test_billing_calendar.py",
+    "tests/unit/community/settings/test_billing_calendar.py",
     "tests/unit/community/test_office.py",
     "tests/unit/community/views/test_preview.py",
-    "tests/unit/community/test_prices.py",
+    "tests/unit/community/tariffs/test_prices.py",
 )
 """The tests that run against mutants, besides the doctests of the mutated files."""
 WORDING = frozenset({"InputError", "Message", "Problem", "gettext", "in_browser", "invariant"})

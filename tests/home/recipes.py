@@ -30,8 +30,8 @@ from tests.support.node_runs import wait_until
 from tests.support.trading_community import run
 from tests.unit.apps.web.member.member_client import browse
 
-from gridpact.community.membership.battery_plans import find_mode_plan
-from gridpact.community.membership.battery_reports import read_battery_report
+from gridpact.community.members.battery_plans import find_mode_plan
+from gridpact.community.members.battery_reports import read_battery_report
 from gridpact.community.office import MARKET, Office
 from gridpact.core.model import Side
 from gridpact.ledger.rules.grid_limits import find_limit_wh, list_limits

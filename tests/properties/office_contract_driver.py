@@ -13,14 +13,14 @@ from tests.properties.office_driver import Sequence, run_seeds
 from tests.support.document_rules import broken_rules
 
 from gridpact.community.actions import contract_steps as actions
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.invoicing.factur_x import write_xml
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.direct import mark_paid
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger

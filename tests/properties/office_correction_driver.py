@@ -29,10 +29,10 @@ from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.invoicing.factur_x import write_xml
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.corrections import list_differences, list_waiting_rows

@@ -26,7 +26,6 @@ from tests.properties.account_invariants import AccountChecker
 from tests.properties.office_model import CONSUMERS, DAYS, PLANT, POINTS, Entry, Transaction
 from tests.properties.office_requests import Clients
 
-from gridpact.community import ledger_cache
 from gridpact.community.actions import bookings
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.founding import Founding, create_community
@@ -39,9 +38,10 @@ from gridpact.community.actions.registration.editing import plan_edit
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.actions.settings_file import SettingsText, read_settings_text, save_settings
 from gridpact.community.database.connection import read_database
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.sites import Site
+from gridpact.community.ledger import cache as ledger_cache
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.sites import Site
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments import write_offs
 from gridpact.community.payments.balances import (
@@ -180,7 +180,7 @@ class Sequence:
         try:
             with (
                 # A copy stands for a kill only if no other thread writes meanwhile.
-                patch("gridpact.community.periods.pdf_files._THREADS", 1),
+                patch("gridpact.community.billing.pdf_files._THREADS", 1),
                 patch.object(os, "fsync", interrupt_after(os.fsync)),
                 patch.object(ledger_cache, "send", interrupt_after(ledger_cache.send)),
             ):
@@ -749,7 +749,7 @@ def run_sequence(seed, counts, kind=Sequence, *, render=False):
     """
     with tempfile.TemporaryDirectory() as home, ExitStack() as stack:
         if not render:
-            stack.enter_context(patch("gridpact.community.periods.pdf_files.write_pdf", fake_pdf))
+            stack.enter_context(patch("gridpact.community.billing.pdf_files.write_pdf", fake_pdf))
         sequence, history = kind(seed, Path(home), counts), []
         accounts = getattr(sequence, "accounts", None) or AccountChecker(sequence.folder)
         try:

@@ -38,17 +38,17 @@ from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.registration.update import apply_update, update_of
 from gridpact.community.actions.reminders import Remind
+from gridpact.community.backups.restore import is_restored
+from gridpact.community.backups.targets import local_state, store
+from gridpact.community.backups.targets.folder import FolderStorage
+from gridpact.community.backups.targets.types import Target
+from gridpact.community.billing.issue_log import is_on_ledger, issued_documents, read_closed_bills
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.reminders import select_reminders
 from gridpact.community.findings import list_stops
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.held_files import locate_file
-from gridpact.community.periods.issue_log import is_on_ledger, issued_documents, read_closed_bills
-from gridpact.community.restore import is_restored
-from gridpact.community.targets import local_state, store
-from gridpact.community.targets.folder import FolderStorage
-from gridpact.community.targets.types import Target
 from gridpact.community.views.office_copy import UNCONFIRMED, list_held_back, list_outgoing
 from gridpact.community.views.reminders import name_letter
 from gridpact.core.errors import InputError

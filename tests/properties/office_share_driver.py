@@ -11,7 +11,7 @@ from tests.properties.office_driver import Sequence, run_seeds
 from gridpact import Community
 from gridpact.community.actions.shares import SetShares
 from gridpact.community.database.shares import make_share_reference, name_share
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.shares import list_holders

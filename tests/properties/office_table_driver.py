@@ -22,11 +22,11 @@ from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.sites import Site
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.sites import Site
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.questions import list_questions
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import unlock

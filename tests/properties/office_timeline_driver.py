@@ -25,8 +25,8 @@ from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.node.signer.keyfile import unlock

@@ -14,7 +14,7 @@ from tests.support.trading_community import run
 
 from gridpact.community.database.pseudonyms import Pseudonyms
 from gridpact.community.governance.price_checks import check_agreed_prices
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.community.office import Office
 
 

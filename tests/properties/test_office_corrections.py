@@ -12,8 +12,8 @@ from tests.properties.office_correction_driver import (
 from tests.properties.office_driver import run_sequence
 from tests.support.searches import seeds
 
-from gridpact.community.periods.facts import BillingFacts
-from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.billing.facts import BillingFacts
+from gridpact.community.billing.office_rows import OfficeRows
 
 
 @seeds(1, 12)

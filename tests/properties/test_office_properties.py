@@ -8,7 +8,7 @@ from tests.properties.office_driver import Sequence, run_sequence
 from tests.support.searches import cases
 
 from gridpact.community.banking.duplicates import Duplicate, Likeness
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.readings.holders import plan_moves
 
 

@@ -23,7 +23,7 @@ def set_fee(sequence, steps):
 @pytest.fixture
 def sequence(tmp_path, monkeypatch):
     """A community with a monthly fee, whose first period is invoiced and has ended."""
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     sequence = TimelineSequence(0, tmp_path, Counter())
     set_fee(sequence, {START: 2})
     sequence.import_readings(len(DAYS))

@@ -31,7 +31,7 @@ from tests.support.folder_templates import copy_office
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
 from tests.unit.apps.cli.small_run import call
-from tests.unit.community.test_billing_calendar import make_office, run_close, set_billing
+from tests.unit.community.settings.test_billing_calendar import make_office, run_close, set_billing
 
 from gridpact import Community
 from gridpact.apps.web.checker import checker_page
@@ -41,13 +41,13 @@ from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.billing.issue_log import DOCUMENTS, issued_documents, read_bills
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.shown_rows import list_shown_rows
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.issue_log import DOCUMENTS, issued_documents, read_bills
 from gridpact.community.views.corrections import list_differences
 from gridpact.core.model import LineKind
 from gridpact.ledger.kernel.blocks import read_record, record_hash

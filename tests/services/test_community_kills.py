@@ -35,10 +35,10 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.membership.directory import read_people
+from gridpact.community.billing.issue_log import PLAN
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import batches_of, payments_of
-from gridpact.community.periods.issue_log import PLAN
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Bill
 from gridpact.ledger.days.types import (

@@ -19,9 +19,9 @@ from tests.support.small_village import PROGRAM
 from tests.support.waiting import HANG_S
 
 from gridpact.apps.web.api.ledger import SignedTransaction, Transactions
-from gridpact.community.agents import open_author
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
+from gridpact.community.trading.agents import open_author
 from gridpact.community.views.anchoring import compare_with_anchors, read_contact
 from gridpact.core.codec import sha256
 from gridpact.core.model import Phase, Side, SlotOrders, Verdict

@@ -18,8 +18,8 @@ from tests.support.running_community import Processes
 from tests.support.searches import cases
 from tests.support.trading_community import admit, init, run
 
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import LEDGER, MARKET, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.community.views.office_copy import read_status
 from gridpact.core.model import Phase, SlotState

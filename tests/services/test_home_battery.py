@@ -16,7 +16,7 @@ from tests.support.home_battery import (
 )
 from tests.support.node_runs import wait_until
 
-from gridpact.community.membership.battery_reports import read_battery_report
+from gridpact.community.members.battery_reports import read_battery_report
 from gridpact.node.runtime.ports import free_ports
 
 CHARGE = "gridpact/meter/state_of_charge"

@@ -22,9 +22,9 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.actions.readings import ImportReadings
-from gridpact.community.mailbox import download, imap
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.mail.mailbox import download, imap
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.readings.inbox import list_held, reject_file
 from gridpact.ledger.days.types import DayEnergy
@@ -102,7 +102,7 @@ def read_invoices(folder):
 def test_a_month_of_mail_with_two_kills_gives_the_invoices_of_one_file(
     server, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     # Hourly values take a quarter of the time to send and to read.
     monkeypatch.setattr("tests.support.operator_messages.STEP", timedelta(hours=1))
     clean = new_office(tmp_path, TABLE).folder

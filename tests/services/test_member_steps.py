@@ -16,8 +16,8 @@ from tests.support.small_village import found_village
 from tests.support.tutorials import follow, runner, steps
 
 from gridpact.apps.sites.folder import open_site
+from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.office import KEY, Office
-from gridpact.community.periods.issue_log import read_bills
 from gridpact.lab.demo_village.village import TRADING_DAY, ZONE
 from gridpact.node.signer.keyfile import PASSPHRASE, unlock
 

@@ -28,9 +28,9 @@ from tests.support.monthly_run import (
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.requests import Request
+from gridpact.community.billing.mail import letters_of
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.office import LEDGER, Office
-from gridpact.community.periods.mail import letters_of
-from gridpact.community.periods.run_log import read_runs
 from gridpact.node import audit_ledger
 
 FORKS = get_context("forkserver")

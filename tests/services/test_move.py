@@ -10,8 +10,8 @@ from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.support.running_community import Processes
 
 from gridpact.community import clock
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.terms import point_id
 from gridpact.community.office import Office
 from gridpact.community.trading.market_days import list_unbilled_days
 from gridpact.node.rpc import rpc_socket_path

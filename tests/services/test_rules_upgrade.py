@@ -16,8 +16,8 @@ from tests.support.waiting import HANG_S
 
 import gridpact
 from gridpact.community.actions import founding
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import LEDGER, MARKET, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.model import Bill, Phase, SlotState
 from gridpact.ledger.oversight.pending import list_pending_days

@@ -11,8 +11,8 @@ from tests.support.running_community import Processes
 from tests.support.searches import cases
 from tests.support.trading_community import TABLE, admit, day_file, init, run
 
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import LEDGER, MARKET, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Phase, SlotState
 from gridpact.ledger.rules.keys import slot_key

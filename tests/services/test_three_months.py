@@ -28,9 +28,9 @@ from tests.unit.community.banking.test_sepa import checked
 
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.issue_log import issued_documents
 
 YEAR = START.year + 2
 """The story lies ahead, because a ledger's time never runs backwards.

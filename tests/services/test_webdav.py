@@ -36,10 +36,10 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun, Continue
 from gridpact.community.actions.office_copy import ChooseTarget
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.requests import Request
+from gridpact.community.backups.targets import types, webdav
+from gridpact.community.backups.targets.local_state import read_choice, read_failure
+from gridpact.community.backups.targets.webdav import WebDavStorage
 from gridpact.community.office import KEY, Office
-from gridpact.community.targets import types, webdav
-from gridpact.community.targets.local_state import read_choice, read_failure
-from gridpact.community.targets.webdav import WebDavStorage
 from gridpact.community.views.office_copy import check_target, list_held_back, read_status
 from gridpact.core.errors import InputError
 

@@ -23,7 +23,7 @@ SETTING = "GRIDPACT_TEST_CLOCK"
 CHILD_STARTUP = str(Path(__file__).with_name("child_startup"))
 _FILE_AGE_READERS = {
     "gridpact.community.actions.backups.before_update",
-    "gridpact.community.ledger_cache",
+    "gridpact.community.ledger.cache",
     "gridpact.community.readings.inbox",
     "gridpact.node.office_copy.status",
 }

@@ -11,7 +11,7 @@ from tests.support.community_folder import FIRST, SUNNY, join, take, with_sender
 
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.membership.directory import person_named, read_people
+from gridpact.community.members.directory import person_named, read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.settings import CONTRACTS, example
 from gridpact.node.signer.keyfile import unlock

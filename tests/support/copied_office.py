@@ -15,14 +15,14 @@ from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.members import EditMember
 from gridpact.community.actions.office_copy import ChooseTarget
 from gridpact.community.actions.office_key import decrypt_with_recovery_code, new_code
+from gridpact.community.backups.targets.local_state import read_choice, read_target_status
+from gridpact.community.backups.targets.store import TargetStore, connect, name_folder
+from gridpact.community.backups.targets.types import Target
 from gridpact.community.findings import list_stops
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import format_member
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, Office
-from gridpact.community.targets.local_state import read_choice, read_target_status
-from gridpact.community.targets.store import TargetStore, connect, name_folder
-from gridpact.community.targets.types import Target
 from gridpact.community.views.office_copy import list_held_back
 from gridpact.core.errors import InputError
 from gridpact.node.office_copy.encryption import read_copy

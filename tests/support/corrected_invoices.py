@@ -26,7 +26,7 @@ from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.correction_reasons import save_reason
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.energy.tables.calendar import days_between
 

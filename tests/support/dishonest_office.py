@@ -4,7 +4,7 @@ from base64 import b64decode
 
 from tests.support.node_runs import read_value
 
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
 from gridpact.core.model import AccountMode, Bill, Party, Verdict
 from gridpact.ledger.app.transaction_types import KINDS

@@ -5,8 +5,8 @@ from pathlib import Path
 
 from gridpact.community.actions.issuance.archiving import archive_periods
 from gridpact.community.actions.issuance.period_facts import finalize_fees
+from gridpact.community.billing.day_endings import plan_endings
 from gridpact.community.office import KEY, Office
-from gridpact.community.periods.day_endings import plan_endings
 from gridpact.node.signer.keyfile import unlock
 
 

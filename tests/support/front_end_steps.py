@@ -13,16 +13,16 @@ from gridpact.community.actions.preferences import SavePreferences
 from gridpact.community.actions.unexecuted import MarkNotExecuted
 from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.banking import Batch, BatchItem
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.meter_names import read_meter_names
-from gridpact.community.membership.change_requests import list_own_requests
-from gridpact.community.membership.circulars import read_circulars
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.preferences import read_all_preferences
+from gridpact.community.members.change_requests import list_own_requests
+from gridpact.community.members.circulars import read_circulars
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
-from gridpact.community.periods.run_log import read_runs
 from gridpact.community.views.launch import LegalDetails, is_dismissed, read_legal_details
 from gridpact.community.views.meters import list_meters
 from gridpact.community.views.news import list_news

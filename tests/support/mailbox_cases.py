@@ -7,7 +7,7 @@ from email.policy import SMTP
 from email.utils import make_msgid
 
 from gridpact.community.actions.settings_file import edit_settings, read_settings_text
-from gridpact.community.mailbox.imap import Envelope
+from gridpact.community.mail.mailbox.imap import Envelope
 from gridpact.community.office import SETTINGS
 
 OPERATOR, SENT = "data@netz.example", datetime(2025, 11, 2, 5, tzinfo=UTC)
@@ -48,7 +48,7 @@ class MemoryFolder:
 
     def __init__(self, monkeypatch, *mails):
         self.mails, self.passwords = list(mails), []
-        monkeypatch.setattr("gridpact.community.mailbox.download.open_mailbox", self._open)
+        monkeypatch.setattr("gridpact.community.mail.mailbox.download.open_mailbox", self._open)
 
     def _open(self, _mailbox, password):
         self.passwords.append(password)

@@ -17,9 +17,9 @@ from tests.support.node_runs import HOUR_S, advance
 from tests.support.trading_community import admit, init, run
 
 from gridpact.community.actions.roster import office_agents
-from gridpact.community.agents import send_instructions
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
+from gridpact.community.trading.agents import send_instructions
 from gridpact.community.views.energy.service import History
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.view import read_ledger

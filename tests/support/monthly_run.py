@@ -17,8 +17,8 @@ from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.billing.run_watcher import RunWatcher
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
 from gridpact.community.actions.types import Session
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.node.signer.keyfile import unlock
 
 JUNE, JULY = "2026-06", "2026-07"

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from tests.released.community import write_readings
 
-from gridpact.community.bill_items import get_day, get_energy_wh
+from gridpact.community.billing.bill_items import get_day, get_energy_wh
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine, LineKind
 from gridpact.operations.view import read_ledger

@@ -36,7 +36,7 @@ QUICK = {
         "tests/unit/community/actions/issuance/test_cancellation.py",
         "tests/unit/community/actions/issuance/test_close.py",
         "tests/unit/community/actions/issuance/test_correction_notes.py",
-        "tests/unit/community/periods/*",
+        "tests/unit/community/billing/*",
         "tests/unit/community/tariffs/test_fee*.py",
         "tests/unit/community/trading/test_correction_previews.py",
         "tests/unit/apps/web/billing/test_corrections.py",

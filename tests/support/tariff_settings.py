@@ -10,8 +10,8 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.node.signer.keyfile import unlock
 
 SWITZERLAND = Path(__file__).parents[2] / "examples/tax-profiles/switzerland.toml"

@@ -11,10 +11,10 @@ from tests.support.trading_community import day, day_file, found, run
 
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.roster import office_agents
-from gridpact.community.membership.directory import read_people
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.payments.ledger_balances import update_ledger_balances
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.unrecorded import list_unrecorded
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.envelope import countersign_digest

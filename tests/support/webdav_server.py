@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from tests.support.daemons import HOST, find_free_port, run_daemon
 
-from gridpact.community.targets.types import parse_target
+from gridpact.community.backups.targets.types import parse_target
 
 USER, PASSWORD = "kasse", 'nur-für-den:"Test"'
 MODULES = (

@@ -27,15 +27,19 @@ from gridpact.community.database.consistency import (
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.pseudonyms import Pseudonyms, read_pseudonyms
-from gridpact.community.ledger_cache import LedgerCache
-from gridpact.community.ledger_state import IndexedView, LedgerState
+from gridpact.community.ledger.cache import LedgerCache
+from gridpact.community.ledger.state import IndexedView, LedgerState
+from gridpact.community.ledger.witness_rules import (
+    find_keyless_witness,
+    get_billed_day,
+    seal_witness_key,
+)
 from gridpact.community.settings import CONTRACTS, Settings, read_settings
 from gridpact.community.tariffs.agreed import (
     apply_price_table,
     build_price_table,
     require_table_fits,
 )
-from gridpact.community.witness_rules import find_keyless_witness, get_billed_day, seal_witness_key
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Clock, Party, Verdict

@@ -60,25 +60,25 @@ from gridpact.community.actions.settings_file import edit_settings, read_setting
 from gridpact.community.actions.shares import SetShares
 from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Action
-from gridpact.community.agents import read_instructions
 from gridpact.community.banking import Batch, BatchItem
+from gridpact.community.billing.design import Design, read_design
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.requests import select_requests
-from gridpact.community.membership.applications import list_pending, store_application
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import format_member
+from gridpact.community.members.applications import list_pending, store_application
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, batches_of, entries_of
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.payments.direct import read_direct_items
-from gridpact.community.periods.design import Design, read_design
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.formats import load_formats
 from gridpact.community.readings.inbox import INBOX, list_held
+from gridpact.community.trading.agents import read_instructions
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.corrections import list_waiting_rows

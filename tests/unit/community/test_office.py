@@ -40,13 +40,13 @@ from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.actions.registration.update import update_of
+from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.invoicing import write_pdf
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office, Task
 from gridpact.community.payments.balance_report import open_lines
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.write_offs import write_off
-from gridpact.community.periods.issue_log import read_bills
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
 from gridpact.core.text.formatting import NO_BREAK

@@ -17,12 +17,12 @@ from gridpact.community.actions.backups.copier import finish_copy, secure_export
 from gridpact.community.actions.bookings import Question, list_unmatched
 from gridpact.community.actions.office_key import check_key
 from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
+from gridpact.community.backups.restore import is_restored
 from gridpact.community.database.requests import LoggedRequest
 from gridpact.community.folder_lock import lock_folder
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.readings.import_log import hash_file
-from gridpact.community.restore import is_restored
 from gridpact.community.views.books.accountant.export import AccountantFile, export_bookings
 from gridpact.community.views.books.accountant.table import read_table_text
 from gridpact.community.views.books.invoice_list import InvoiceRow, list_invoices

@@ -21,14 +21,14 @@ from gridpact.apps.server.update_marks import mark_failed, mark_passed, mark_sta
 from gridpact.community.actions.backups.before_update import locate_update_backup
 from gridpact.community.actions.backups.folders import check_copy, copy_file, name_backup
 from gridpact.community.actions.backups.records import is_kept
+from gridpact.community.backups.restore import mark_as_backup
+from gridpact.community.billing.run_log import stop_runs
 from gridpact.community.database.connection import migrate_database
 from gridpact.community.database.migrations import FORMAT, select_format
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.demo_guard import require_real
 from gridpact.community.office import KEY, LEDGER, Office, is_moving
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.run_log import stop_runs
-from gridpact.community.restore import mark_as_backup
 from gridpact.core.errors import GridpactError, StoreError
 from gridpact.core.files import LOCK, sync_folder, take_lock, temporary_folder
 from gridpact.core.version import __version__

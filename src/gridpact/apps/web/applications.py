@@ -15,7 +15,7 @@ from gridpact.apps.web.site import Part
 from gridpact.community.actions.registration.admission import compose_mandate
 from gridpact.community.actions.registration.field_reader import read_fields
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.applications import JoiningTerms, is_accepting, store_application
+from gridpact.community.members.applications import JoiningTerms, is_accepting, store_application
 from gridpact.community.settings import Settings
 from gridpact.community.views.launch import read_legal_details
 from gridpact.core.codec import sha256

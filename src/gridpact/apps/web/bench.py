@@ -19,7 +19,7 @@ import numpy as np
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.restored_accounts import open_accounts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.core.errors import invariant
 from gridpact.lab.benches.day import Figures

@@ -7,7 +7,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import FILE, Accounts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.node.storage.errors import store_errors
 
 if TYPE_CHECKING:

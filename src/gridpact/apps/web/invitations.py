@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import Role
-from gridpact.community.mail_server import address_of
-from gridpact.community.membership.directory import person_named
+from gridpact.community.mail.server import address_of
+from gridpact.community.members.directory import person_named
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, verbatim
 

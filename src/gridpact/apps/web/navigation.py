@@ -7,7 +7,7 @@ from typing import NamedTuple
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.cash_audit import READABLE
 from gridpact.apps.web.request_context import RequestContext
-from gridpact.community.membership.applications import is_accepting
+from gridpact.community.members.applications import is_accepting
 from gridpact.core.text.translation import Message
 from gridpact.ledger.anchoring.communities import is_parent_chain
 

@@ -23,7 +23,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
 from gridpact.community.invoicing import Party
-from gridpact.community.mail_server import address_of, send_text
+from gridpact.community.mail.server import address_of, send_text
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger

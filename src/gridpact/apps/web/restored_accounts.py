@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from gridpact.apps.web.accounts import FILE, Accounts
-from gridpact.community.restore import read_restore
+from gridpact.community.backups.restore import read_restore
 
 
 def open_accounts(folder: Path) -> Accounts:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from gridpact.apps.web.forms import Form
-from gridpact.community.targets.types import Target, parse_target
+from gridpact.community.backups.targets.types import Target, parse_target
 from gridpact.core.errors import InputError
 
 ADDRESS, USER, PASSWORD = "target_address", "target_user", "target_password"

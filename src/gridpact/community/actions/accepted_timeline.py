@@ -18,7 +18,7 @@ from gridpact.community.facts.differences import build_answers, find_differences
 from gridpact.community.facts.replacements import split_differences
 from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.timeline import Entry, get_tariffs
+from gridpact.community.members.timeline import Entry, get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.views.timeline_questions import describe_differences

@@ -13,7 +13,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.journal import Account
 from gridpact.community.database.statements import save_entered_balance
 from gridpact.community.database.year_lock import require_open_year
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.views.books.money_accounts import list_bank_accounts
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

@@ -9,8 +9,8 @@ from __future__ import annotations
 from datetime import datetime
 from pathlib import Path
 
-from gridpact.community.membership.battery_plans import find_planned_battery
-from gridpact.community.membership.battery_reports import (
+from gridpact.community.members.battery_plans import find_planned_battery
+from gridpact.community.members.battery_reports import (
     expire_battery_reports,
     extend_battery_history,
     save_battery_report,

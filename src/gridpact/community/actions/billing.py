@@ -33,20 +33,20 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
+from gridpact.community.billing.design import Design, save_design
+from gridpact.community.billing.issue_log import DOCUMENTS, read_bills, read_closed_bills
+from gridpact.community.billing.mail import Letter, by_hand, hand_over, letters_of, send_letters
+from gridpact.community.billing.tax_checks import check_taxes
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.governance.vat_checks import project_vat_declaration
 from gridpact.community.ledger_days import settled_day
-from gridpact.community.mail_server.failures import MailFailure
+from gridpact.community.mail.server.failures import MailFailure
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.approvals import check_limit, has_limit
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.blocked_debits import DebitForecast
-from gridpact.community.periods.design import Design, save_design
-from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, read_closed_bills
-from gridpact.community.periods.mail import Letter, by_hand, hand_over, letters_of, send_letters
-from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.trading.market_days import project_billing
 from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
 from gridpact.community.views.checks import check_drafts

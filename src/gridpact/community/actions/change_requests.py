@@ -22,7 +22,7 @@ from gridpact.community.actions.registration.update import apply_update
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.member_types import Person
-from gridpact.community.membership.change_requests import (
+from gridpact.community.members.change_requests import (
     SENSITIVE_KINDS,
     ChangeRequest,
     Kind,
@@ -31,15 +31,15 @@ from gridpact.community.membership.change_requests import (
     list_own_requests,
     save_request,
 )
-from gridpact.community.membership.directory import find_person, read_people
-from gridpact.community.membership.requested_values import is_in_effect, read_values
+from gridpact.community.members.directory import find_person, read_people
+from gridpact.community.members.requested_values import is_in_effect, read_values
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator, join_messages
 
 if TYPE_CHECKING:
     from datetime import date
 
-    from gridpact.community.membership.fields import Fields
+    from gridpact.community.members.fields import Fields
     from gridpact.community.office import Office
 
 DAILY_REQUESTS_MAX = 10

@@ -8,10 +8,11 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.backups.restore import require_confirmed_restore
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.invoicing.printable import is_printable
-from gridpact.community.mail_server import Mailer
-from gridpact.community.membership.circulars import (
+from gridpact.community.mail.server import Mailer
+from gridpact.community.members.circulars import (
     Circular,
     State,
     find_circular,
@@ -19,8 +20,7 @@ from gridpact.community.membership.circulars import (
     read_circulars,
     update_delivery,
 )
-from gridpact.community.membership.directory import read_people
-from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.members.directory import read_people
 from gridpact.community.views.mailings.letters import compose_circular, format_email
 from gridpact.community.views.mailings.recipients import choose_deliveries, list_current_members
 from gridpact.core.errors import InputError, Problem

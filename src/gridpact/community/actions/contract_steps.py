@@ -13,7 +13,8 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, NoReturn
 from unicodedata import category
 
-from gridpact.community.agents import SUSPENDED, may_sign_for, open_author
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.contracts.clauses import (
     choose_clauses,
     get_notice_limit,
@@ -21,15 +22,14 @@ from gridpact.community.contracts.clauses import (
 )
 from gridpact.community.contracts.records import find_contract
 from gridpact.community.ledger_days import find_first_correctable_day, unsettled_days
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import require_enrolled
-from gridpact.community.membership.keys import is_key_suspended
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import require_enrolled
+from gridpact.community.members.keys import is_key_suspended
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET, send_with_shared_keys
-from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.settlement import plan_settlement
-from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.trading.agents import SUSPENDED, may_sign_for, open_author
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.actions.types import ActionOutcome, DirectAction, Session
 from gridpact.community.contracts.notices import list_steps, send_notices
 from gridpact.community.findings import Level, list_findings
-from gridpact.community.membership.contract_parties import list_contracts
+from gridpact.community.members.contract_parties import list_contracts
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.types import SupplyContract

@@ -8,16 +8,16 @@ from gridpact.community.actions.issuance.receivables import (
     check_corrected_accounts,
     check_draft_accounts,
 )
-from gridpact.community.database.period_facts import read_period_facts
-from gridpact.community.findings import Finding, Level
-from gridpact.community.periods.issue_log import (
+from gridpact.community.billing.issue_log import (
     MemberDocument,
     issued_documents,
     list_unreplaced,
     read_closed_bills,
 )
-from gridpact.community.periods.manual_rows import UNKNOWN_ROW
-from gridpact.community.periods.series import Series
+from gridpact.community.billing.manual_rows import UNKNOWN_ROW
+from gridpact.community.billing.series import Series
+from gridpact.community.database.period_facts import read_period_facts
+from gridpact.community.findings import Finding, Level
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import read_reductions
 from gridpact.community.views.unrecorded import list_incomplete
@@ -27,11 +27,11 @@ from gridpact.core.units import NANO_PER_CENT
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.facts.base import Difference
     from gridpact.community.invoicing import Document
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
 
 
 def check_correction(

@@ -7,11 +7,11 @@ from datetime import date
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.billing.documents import ENERGY_KINDS
+from gridpact.community.billing.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
-from gridpact.community.periods.documents import ENERGY_KINDS
-from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.readings.staleness import simulate
 from gridpact.community.settings import get_status_on
 from gridpact.community.views.allowances import has_allowances

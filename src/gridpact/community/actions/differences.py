@@ -12,6 +12,8 @@ from gridpact.community.actions.correction_checks import check_correction
 from gridpact.community.actions.manual_rows import CENTS_MAX
 from gridpact.community.actions.settings_file import has_outdated_days, settle_outdated_days
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.database.answers import LEAVE, insert_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.correction_reasons import save_reason
@@ -28,9 +30,7 @@ from gridpact.community.findings import Finding, Level, build_stop, list_finding
 from gridpact.community.invoicing.printable import is_printable
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
-from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.staleness import describe_waiting_days, simulate
-from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.trading.unconfirmed_days import require_confirmed
 from gridpact.community.views.correction_plan import CorrectionPlan, plan_correction
 from gridpact.community.views.timeline_questions import (

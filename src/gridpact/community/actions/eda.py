@@ -39,7 +39,7 @@ from gridpact.community.eda.requests import (
     make_message_id,
 )
 from gridpact.community.findings import Finding, Level
-from gridpact.community.mail_server import connect
+from gridpact.community.mail.server import connect
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

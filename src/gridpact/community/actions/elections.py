@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
-from gridpact.community.agents import SUSPENDED, may_sign_for, open_author
 from gridpact.community.member_types import Person
-from gridpact.community.membership.directory import find_person, read_people
+from gridpact.community.members.directory import find_person, read_people
 from gridpact.community.office import send_with_shared_keys
+from gridpact.community.trading.agents import SUSPENDED, may_sign_for, open_author
 from gridpact.community.views.elections import ElectionReport, read_election
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

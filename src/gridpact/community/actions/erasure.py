@@ -7,6 +7,8 @@ from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.backups.before_update import delete_update_backup
+from gridpact.community.billing.day_endings import plan_endings
+from gridpact.community.billing.issue_log import list_own_documents
 from gridpact.community.database.connection import compact_database, write_database
 from gridpact.community.database.json_files import erase_archived_member
 from gridpact.community.database.manual_rows import delete_manual_rows
@@ -16,16 +18,14 @@ from gridpact.community.database.requests import erase_findings
 from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
 from gridpact.community.eda.events import erase_events
 from gridpact.community.findings import build_stop
-from gridpact.community.membership.applications import erase_applications
-from gridpact.community.membership.battery_reports import erase_battery_report
-from gridpact.community.membership.change_requests import erase_requests
-from gridpact.community.membership.circulars import erase_deliveries
-from gridpact.community.membership.directory import find_person, read_people
-from gridpact.community.membership.preferences import erase_preferences
+from gridpact.community.members.applications import erase_applications
+from gridpact.community.members.battery_reports import erase_battery_report
+from gridpact.community.members.change_requests import erase_requests
+from gridpact.community.members.circulars import erase_deliveries
+from gridpact.community.members.directory import find_person, read_people
+from gridpact.community.members.preferences import erase_preferences
 from gridpact.community.office import LEDGER, MOVE, Task
 from gridpact.community.payments.ledger_balances import require_ledger_balance
-from gridpact.community.periods.day_endings import plan_endings
-from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.readings.copies import erase_copies
 from gridpact.community.trading.connections import remove_bus
 from gridpact.community.views.energy.retained_sales import retain_sales

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import ActionOutcome, DirectAction, Session
 from gridpact.community.demo_guard import require_real
-from gridpact.community.mail_password import has_mail_password, read_mail_password
-from gridpact.community.mailbox.download import FetchReport, fetch_mail
-from gridpact.community.mailbox.state import check_mailbox, describe_ignored
+from gridpact.community.mail.mailbox.download import FetchReport, fetch_mail
+from gridpact.community.mail.mailbox.state import check_mailbox, describe_ignored
+from gridpact.community.mail.password import has_mail_password, read_mail_password
 from gridpact.community.readings.inbox import is_complete, scan_inbox
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

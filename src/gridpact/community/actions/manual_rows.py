@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
+from gridpact.community.billing.manual_rows import ENERGY_CORRECTION, match_rows
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import (
     ManualRow,
@@ -15,9 +16,8 @@ from gridpact.community.database.manual_rows import (
     restore_manual_rows,
     save_row_text,
 )
-from gridpact.community.membership.directory import payer_named, read_people
+from gridpact.community.members.directory import payer_named, read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.manual_rows import ENERGY_CORRECTION, match_rows
 from gridpact.community.views.repeated_corrections import (
     check_pending_corrections,
     find_repeated,
@@ -30,8 +30,8 @@ from gridpact.core.units import NANO_PER_CENT
 if TYPE_CHECKING:
     from datetime import date
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
 
 TEXT_MAX = 100
 CENTS_MAX = 10**8

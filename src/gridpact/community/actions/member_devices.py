@@ -7,15 +7,15 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Result, Session
-from gridpact.community.agents import replace_instructions
 from gridpact.community.member_types import Person
-from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.membership.keys import (
+from gridpact.community.members.directory import person_named, read_people
+from gridpact.community.members.keys import (
     is_key_pending,
     key_changes,
     plan_suspension,
     replace_member_key,
 )
+from gridpact.community.trading.agents import replace_instructions
 from gridpact.community.trading.meters import issue_device_key, revoke_device_key
 from gridpact.core.text.translation import Message
 

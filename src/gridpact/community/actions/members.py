@@ -28,10 +28,10 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
-from gridpact.community.membership.applications import find_application, set_accepting
-from gridpact.community.membership.changes import describe_billing
-from gridpact.community.membership.directory import find_person, read_people
-from gridpact.community.membership.fields import (
+from gridpact.community.members.applications import find_application, set_accepting
+from gridpact.community.members.changes import describe_billing
+from gridpact.community.members.directory import find_person, read_people
+from gridpact.community.members.fields import (
     GROUP_FROM,
     LABELS,
     PRICE_FROM,
@@ -39,8 +39,8 @@ from gridpact.community.membership.fields import (
     Fields,
     format_member,
 )
-from gridpact.community.membership.keys import key_changes
-from gridpact.community.membership.mandates import read_debited_mandates, reuses_reference
+from gridpact.community.members.keys import key_changes
+from gridpact.community.members.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.change_requests import check_reverted_requests
 from gridpact.community.views.erasure import check_erasure, describe_erasures

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.meter_names import save_meter_names
-from gridpact.community.membership.directory import person_named, read_people
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.directory import person_named, read_people
+from gridpact.community.members.terms import point_id
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -17,13 +17,13 @@ from gridpact.community.actions.backups.target_copier import (
     update_target,
 )
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.backups.targets.local_state import Choice, read_choice
+from gridpact.community.backups.targets.store import name_folder, probe_target
+from gridpact.community.backups.targets.types import Target, TargetError
 from gridpact.community.demo_guard import require_real
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.office import command_line
-from gridpact.community.restore import require_confirmed_restore
-from gridpact.community.targets.local_state import Choice, read_choice
-from gridpact.community.targets.store import name_folder, probe_target
-from gridpact.community.targets.types import Target, TargetError
 from gridpact.community.views.office_copy import (
     RELEASED,
     check_damage,

@@ -16,8 +16,8 @@ from nacl.utils import random
 from gridpact.community.actions.backups.copier import secure_records
 from gridpact.community.actions.backups.records import RECOVERY
 from gridpact.community.actions.running_key import hand_over
-from gridpact.community.mail_password import reseal_mail_password
-from gridpact.community.membership.directory import read_people, sealed_anew, write_people
+from gridpact.community.mail.password import reseal_mail_password
+from gridpact.community.members.directory import read_people, sealed_anew, write_people
 from gridpact.community.office import KEY, LEDGER, OFFICE, Task, command_line
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_atomically

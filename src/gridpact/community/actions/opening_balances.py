@@ -15,7 +15,7 @@ from gridpact.community.database.opening_balances import (
     post_opening_balance,
 )
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.directory import payer_named, read_people
+from gridpact.community.members.directory import payer_named, read_people
 from gridpact.community.payments.bad_debts import require_bookable
 from gridpact.community.payments.balances import payable_documents
 from gridpact.community.payments.ledger_balances import (

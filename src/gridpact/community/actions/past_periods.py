@@ -13,6 +13,8 @@ from gridpact.community.actions.issuance.period_facts import store_inferred_fact
 from gridpact.community.actions.reminders import describe_extent
 from gridpact.community.actions.settings_file import settle_outdated_days
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.issue_log import read_closed_bills, require_issued
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.journal import Account
 from gridpact.community.database.year_lock import read_locked_year, save_locked_year
@@ -23,8 +25,6 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.payments.statement_balances import read_coverage
-from gridpact.community.periods.issue_log import read_closed_bills, require_issued
-from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.cash_tables import describe_comparison
 from gridpact.community.views.books.records import read_records

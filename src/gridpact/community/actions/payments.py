@@ -18,13 +18,14 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
+from gridpact.community.backups.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import save_mappings
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import command_line
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.payments.bad_debts import describe_late_payment
@@ -48,7 +49,6 @@ from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_memb
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.payments.write_offs import list_write_offs, sum_by_member, write_off
-from gridpact.community.restore import require_confirmed_restore, require_matched_entries
 from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.checks import check_batches, check_statements
 from gridpact.community.views.monthly_run import check_bank_records

@@ -6,14 +6,14 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
-from gridpact.community.membership.directory import find_person, read_people
-from gridpact.community.membership.preferences import (
+from gridpact.community.backups.restore import read_restore
+from gridpact.community.members.directory import find_person, read_people
+from gridpact.community.members.preferences import (
     Automation,
     Preferences,
     read_preferences,
     save_preferences,
 )
-from gridpact.community.restore import read_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

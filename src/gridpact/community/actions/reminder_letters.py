@@ -6,6 +6,9 @@ from collections.abc import Container, Iterator
 from dataclasses import replace
 from datetime import date, datetime
 
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.issue_log import require_payable
+from gridpact.community.billing.mail import list_paper_members
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.reminders import (
     MailState,
@@ -14,15 +17,12 @@ from gridpact.community.database.reminders import (
     select_reminders,
     update_mail_state,
 )
-from gridpact.community.mail_server import Mailer, address_of
-from gridpact.community.mail_server.failures import MailFailure
+from gridpact.community.mail.server import Mailer, address_of
+from gridpact.community.mail.server.failures import MailFailure
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import booked_until
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
-from gridpact.community.periods.issue_log import require_payable
-from gridpact.community.periods.mail import list_paper_members
-from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.records import Records

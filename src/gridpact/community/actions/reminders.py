@@ -16,14 +16,14 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
+from gridpact.community.billing.issue_log import require_payable
 from gridpact.community.database.reminders import Reminder
 from gridpact.community.findings import Finding, Level
-from gridpact.community.mail_server.failures import MailFailure
+from gridpact.community.mail.server.failures import MailFailure
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import read_coverage
-from gridpact.community.periods.issue_log import require_payable
 from gridpact.community.views.books.records import Records, read_records
 from gridpact.community.views.checks import check_statements
 from gridpact.community.views.office_copy import REMINDERS, is_copy_required, require_copied

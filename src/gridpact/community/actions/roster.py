@@ -9,20 +9,20 @@ from typing import NoReturn
 
 from nacl.exceptions import CryptoError
 
-from gridpact.community.agents import is_in_custody, open_author
 from gridpact.community.database.pseudonyms import read_pseudonyms
+from gridpact.community.ledger.witness_rules import find_keyless_witness, seal_witness_key
 from gridpact.community.member_types import Person
-from gridpact.community.membership.battery_plans import forecast_planned_wh
-from gridpact.community.membership.battery_reports import read_battery_report
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.battery_plans import forecast_planned_wh
+from gridpact.community.members.battery_reports import read_battery_report
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import (
     LEDGER,
     MARKET,
     OFFICE,
     is_moving,
 )
+from gridpact.community.trading.agents import is_in_custody, open_author
 from gridpact.community.views.energy.coverage import forecast_coverage
-from gridpact.community.witness_rules import find_keyless_witness, seal_witness_key
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import metering_key

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community import restore
 from gridpact.community.actions.settings_file import (
     SettingsText,
     check_settings,
@@ -16,11 +15,12 @@ from gridpact.community.actions.settings_file import (
     save_settings,
 )
 from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
+from gridpact.community.backups import restore
 from gridpact.community.findings import Finding, Level
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.vat_checks import check_vat
-from gridpact.community.mail_password import store_mail_password
+from gridpact.community.mail.password import store_mail_password
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.payments.ledger_balances import begin_tracking

@@ -12,11 +12,11 @@ from tomlkit.items import InlineTable, Item
 
 from gridpact.community.actions.registration.editing import plan_refresh
 from gridpact.community.actions.registration.update import apply_update
+from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.ledger_days import unsettled_days
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import plan_enrolment
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import plan_enrolment
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.settlement import plan_settlement, repriced_days
 from gridpact.community.readings.updates import plan_reports

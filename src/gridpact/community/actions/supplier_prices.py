@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
-from gridpact.community.membership.directory import person_named, read_people
+from gridpact.community.members.directory import person_named, read_people
 from gridpact.community.tariffs.prices import cents_text, micro_per_kwh
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import get_price_unit

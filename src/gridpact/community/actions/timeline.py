@@ -24,9 +24,9 @@ from gridpact.community.facts.kinds import get_kind
 from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Level, build_stop, list_findings
 from gridpact.community.governance.price_checks import check_agreed_prices
-from gridpact.community.membership.directory import read_people, write_people
-from gridpact.community.membership.point_terms import drop_repeats
-from gridpact.community.membership.timeline import list_dates
+from gridpact.community.members.directory import read_people, write_people
+from gridpact.community.members.point_terms import drop_repeats
+from gridpact.community.members.timeline import list_dates
 from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.actions.registration.update import Update
     from gridpact.community.member_types import Person
-    from gridpact.community.membership.timeline import Entry
+    from gridpact.community.members.timeline import Entry
     from gridpact.community.office import Office
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.issuance.lost_rows import check_waiting_rows
 from gridpact.community.actions.issuance.recovery import Recovery
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import insert_reversed
 from gridpact.community.database.ledger_bills import LedgerBills
@@ -18,7 +19,6 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.approvals import require_approval
 from gridpact.community.payments.ledger_balances import begin_tracking, reverse_foreign_bookings
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.unrecorded import (
     REMEDIES,
     UnrecordedEntry,

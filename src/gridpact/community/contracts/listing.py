@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from gridpact.community import clock
 from gridpact.community.contracts.notices import describe_step, list_steps
 from gridpact.community.contracts.supplier_duties import list_duty_warnings
-from gridpact.community.membership.contract_parties import list_contracts
+from gridpact.community.members.contract_parties import list_contracts
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.supply.types import OPEN_END
 

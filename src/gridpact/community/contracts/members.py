@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.community import clock
 from gridpact.community.ledger_days import find_first_correctable_day
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.bills import parse_seller
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.community.member_types import Member, Person
-    from gridpact.community.membership.table import TableEntry
+    from gridpact.community.members.table import TableEntry
     from gridpact.community.office import Office
     from gridpact.ledger.supply.types import SupplyContract
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.contracts.clauses import get_right_to_object
 from gridpact.community.contracts.pdf import render_contract
-from gridpact.community.mail_server import address_of, send_text
-from gridpact.community.membership.directory import read_people
+from gridpact.community.mail.server import address_of, send_text
+from gridpact.community.members.directory import read_people
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, Translator

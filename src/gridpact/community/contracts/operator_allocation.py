@@ -7,8 +7,8 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.contracts.records import list_day_deliveries
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET
 from gridpact.community.readings.operator_report import ROUNDING_WH, Difference
 from gridpact.core.text.translation import Energy, Message

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
+from gridpact.community.billing.documents import community_of
 from gridpact.community.contracts.clauses import list_clauses
 from gridpact.community.contracts.proof import ATTACHMENT, prove_contract
 from gridpact.community.contracts.records import find_holding
@@ -17,7 +18,6 @@ from gridpact.community.invoicing.labels import REHEARSAL, mark_rehearsal
 from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.office import LEDGER
-from gridpact.community.periods.documents import community_of
 from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Parameter, Translator

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING
 
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

@@ -10,30 +10,30 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.bill_items import get_day, get_energy_wh, get_purpose
-from gridpact.community.contracts.records import find_holding
-from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.invoicing.readings_claim import ReadingsClaim
-from gridpact.community.invoicing.references import make_reference
-from gridpact.community.invoicing.types import Day, Document, Line, Party, Vat
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.periods.billing import ComparedEnergy, Row
-from gridpact.community.periods.daily_energy import read_days
-from gridpact.community.periods.documents import (
+from gridpact.community.billing.bill_items import get_day, get_energy_wh, get_purpose
+from gridpact.community.billing.daily_energy import read_days
+from gridpact.community.billing.documents import (
     check_draft,
     make_writer,
     party_of,
     sum_days,
 )
-from gridpact.community.periods.issue_log import Numbering, name_bill
-from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.provenance import (
+from gridpact.community.billing.drafts import ComparedEnergy, Row
+from gridpact.community.billing.issue_log import Numbering, name_bill
+from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.provenance import (
     add_claim,
     list_billed_days,
     rate_days,
     read_entries,
 )
-from gridpact.community.periods.series import Series
+from gridpact.community.billing.series import Series
+from gridpact.community.contracts.records import find_holding
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.invoicing.readings_claim import ReadingsClaim
+from gridpact.community.invoicing.references import make_reference
+from gridpact.community.invoicing.types import Day, Document, Line, Party, Vat
+from gridpact.community.members.contract_parties import list_contracts
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Message
@@ -46,9 +46,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
     from datetime import date
 
+    from gridpact.community.billing.bill_lines import BillLines
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.community.periods.bill_lines import BillLines
     from gridpact.node.storage.store import LedgerStore
 
 GIFT = Message("This energy is a gift. Nothing is charged for it.")

@@ -16,7 +16,7 @@ from gridpact.community.database.decisions import read_reversed
 from gridpact.community.database.json_files import check_issued_files
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.versions import DATABASE, REVISION
-from gridpact.community.ledger_state import IndexedView, LedgerState
+from gridpact.community.ledger.state import IndexedView, LedgerState
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

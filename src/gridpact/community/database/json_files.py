@@ -15,7 +15,7 @@ from gridpact.community.database.invoices import ClosedBill, insert_bill
 from gridpact.community.database.members import save_members
 from gridpact.community.invoicing.types import Party
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.ledger_state import LedgerState
+from gridpact.community.ledger.state import LedgerState
 from gridpact.community.member_types import Member, Person
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem

@@ -12,10 +12,10 @@ from functools import cached_property
 from itertools import count
 from typing import TYPE_CHECKING
 
-from gridpact.community.billing_calendar import parse_first_day
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.decisions import read_reversed
 from gridpact.community.database.versions import read_version
+from gridpact.community.settings.billing_calendar import parse_first_day
 from gridpact.core.codec import sha256
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel.archive import archive_key
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from pathlib import Path
     from sqlite3 import Connection
 
-    from gridpact.community.ledger_state import LedgerState
+    from gridpact.community.ledger.state import LedgerState
     from gridpact.ledger.days.types import Issued
 
 

@@ -11,24 +11,24 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import TYPE_CHECKING, ClassVar, Generic, NamedTuple, TypeVar
 
+from gridpact.community.billing.series import Series
 from gridpact.community.database.answers import encode_by_day
 from gridpact.community.database.ended_holdings import EndedHoldings
 from gridpact.community.database.period_facts import PeriodFacts
 from gridpact.community.facts.descriptions import Part
 from gridpact.community.member_types import Member
-from gridpact.community.membership.timeline import Entry
-from gridpact.community.periods.series import Series
+from gridpact.community.members.timeline import Entry
 from gridpact.community.readings.day_prices import DayPrices, describe_by_day
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.database.timeline import Value
     from gridpact.community.findings import Finding
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.community.tariffs.steps import TariffSteps
     from gridpact.core.text.translation import Parameter

@@ -11,15 +11,15 @@ from gridpact.community.facts.kinds import KINDS
 from gridpact.community.facts.prices import PRICES
 from gridpact.community.facts.tariffs import TARIFFS
 from gridpact.community.ledger_days import find_first_correctable_day
-from gridpact.community.membership.timeline import get_tariffs
+from gridpact.community.members.timeline import get_tariffs
 from gridpact.community.tariffs.steps import convert_tariffs, replace_days
 from gridpact.energy.tables.calendar import LAST_DATE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
 
 
 BILL = "bill"

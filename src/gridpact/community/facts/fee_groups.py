@@ -10,14 +10,14 @@ from msgspec.structs import replace
 from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
 from gridpact.community.facts.descriptions import Part, ShownValue
 from gridpact.community.member_types import GroupSteps, Member
-from gridpact.community.membership.fee_groups import NO_GROUP, format_groups
-from gridpact.community.membership.timeline import Entry, find_since, find_start
+from gridpact.community.members.fee_groups import NO_GROUP, format_groups
+from gridpact.community.members.timeline import Entry, find_since, find_start
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from gridpact.community.periods.facts import BillingFacts
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.core.text.translation import Parameter
 

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from gridpact.community.billing.series import Series
 from gridpact.community.database.period_facts import FeeSchedule
 from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
 from gridpact.community.facts.descriptions import Part, ShownValue, describe_fee
 from gridpact.community.governance.fee_checks import check_fees, require_agreed_fees
-from gridpact.community.membership.timeline import Entry, find_since
-from gridpact.community.periods.series import Series
+from gridpact.community.members.timeline import Entry, find_since
 from gridpact.community.readings.day_prices import describe_by_day
 from gridpact.community.tariffs.prices import get_fee_micro
 from gridpact.core.text.translation import Message
@@ -23,9 +23,9 @@ from gridpact.energy.tables.calendar import FIRST_DATE
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.findings import Finding
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.community.tariffs.fees import Fee
     from gridpact.core.text.translation import Parameter

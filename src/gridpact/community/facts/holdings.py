@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.community.database.ended_holdings import read_ended_holdings
-from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
-from gridpact.community.facts.descriptions import Part, ShownValue, describe_price
-from gridpact.community.ledger_days import list_ended_days
-from gridpact.community.member_types import key_of
-from gridpact.community.membership.point_terms import PRICE
-from gridpact.community.membership.timeline import Entry, list_point_entries
-from gridpact.community.periods.ended_holdings import (
+from gridpact.community.billing.ended_holdings import (
     HeldPoint,
     adopt_holdings,
     clip_holdings,
     compare_holdings,
     complete_record,
 )
+from gridpact.community.database.ended_holdings import read_ended_holdings
+from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
+from gridpact.community.facts.descriptions import Part, ShownValue, describe_price
+from gridpact.community.ledger_days import list_ended_days
+from gridpact.community.member_types import key_of
+from gridpact.community.members.point_terms import PRICE
+from gridpact.community.members.timeline import Entry, list_point_entries
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import days_between
@@ -28,9 +28,9 @@ from gridpact.energy.tables.calendar import days_between
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.database.timeline import Value
     from gridpact.community.member_types import Person
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.core.text.translation import Parameter
 

@@ -11,7 +11,7 @@ from gridpact.community.facts.base import Adoption, Comparison, Difference, Fact
 from gridpact.community.facts.descriptions import Part, ShownValue, describe_price
 from gridpact.community.governance.price_checks import require_agreed_prices
 from gridpact.community.ledger_days import list_ended_days
-from gridpact.community.membership.timeline import GRID_SUBJECTS, Entry, list_price_entries
+from gridpact.community.members.timeline import GRID_SUBJECTS, Entry, list_price_entries
 from gridpact.community.readings.day_prices import DayPrices, PriceRule
 from gridpact.community.tariffs.prices import micro_per_kwh
 from gridpact.core.model import LineKind
@@ -22,8 +22,8 @@ from gridpact.markets.sharing.days.pricing import GRID_KINDS
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.core.text.translation import Parameter
 

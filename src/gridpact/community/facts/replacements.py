@@ -25,8 +25,8 @@ from gridpact.energy.tables.calendar import days_between
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
 
 
 _ADOPTED = FEES, VAT_STATUSES

@@ -10,8 +10,8 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, ClassVar
 
 from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope
-from gridpact.community.membership.point_terms import FACTOR, SHARE, PointTerm
-from gridpact.community.membership.timeline import Entry, list_point_entries
+from gridpact.community.members.point_terms import FACTOR, SHARE, PointTerm
+from gridpact.community.members.timeline import Entry, list_point_entries
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.core.text.translation import Message
 from gridpact.markets.sharing.days.participation import get_sharing_key
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from datetime import date
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.database.timeline import Value
     from gridpact.community.facts.descriptions import Part
     from gridpact.community.member_types import Person
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.core.text.translation import Parameter
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.ended_holdings import complete_record, select_held
 from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
 from gridpact.community.facts.descriptions import Part, describe_price
 from gridpact.community.ledger_days import list_ended_days
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.timeline import Entry, get_tariffs, list_tariff_entries
-from gridpact.community.periods.ended_holdings import complete_record, select_held
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.timeline import Entry, get_tariffs, list_tariff_entries
 from gridpact.community.tariffs.prices import cents_text, micro_per_kwh
 from gridpact.community.tariffs.steps import convert_tariffs, get_tariff_price, replace_days
 from gridpact.core.text.translation import Message
@@ -19,8 +19,8 @@ from gridpact.energy.tables.calendar import days_between
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.core.text.translation import Parameter
 

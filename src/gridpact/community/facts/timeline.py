@@ -8,8 +8,8 @@ from gridpact.community.database.timeline import read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.facts.base import Scope
 from gridpact.community.facts.kinds import KINDS
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.timeline import Entry
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.timeline import Entry
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:

@@ -8,23 +8,23 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from gridpact.community.billing.series import Series, classify_vat
 from gridpact.community.database.period_facts import PeriodFacts
 from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
 from gridpact.community.facts.descriptions import Part, ShownValue
 from gridpact.community.governance.vat_checks import require_agreed_vat
 from gridpact.community.invoicing import Vat
 from gridpact.community.member_types import Member
-from gridpact.community.membership.timeline import Entry, find_since, find_start
-from gridpact.community.periods.series import Series, classify_vat
+from gridpact.community.members.timeline import Entry, find_since, find_start
 from gridpact.community.settings import get_status_on
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.settings import Settings
     from gridpact.core.text.translation import Parameter
 

@@ -12,7 +12,7 @@ import msgspec
 from gridpact.community.governance.oversight_drafts import OversightDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft, require_policy
 from gridpact.community.governance.price_drafts import read_proposed_prices
-from gridpact.community.membership.keys import parse_public_key
+from gridpact.community.members.keys import parse_public_key
 from gridpact.community.office import OFFICE
 from gridpact.community.trading.terms_update import find_changeable_day, revise_terms
 from gridpact.community.trading.validators import check_names

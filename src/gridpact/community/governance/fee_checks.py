@@ -5,15 +5,15 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
-from gridpact.community.findings import Finding, Level, build_stop
-from gridpact.community.governance.policy_texts import describe_fee_changes
-from gridpact.community.office import Task
-from gridpact.community.periods.agreed_fees import (
+from gridpact.community.billing.agreed_fees import (
     are_fees_governed,
     build_fee_table,
     is_same_table,
     read_fee_table,
 )
+from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.governance.policy_texts import describe_fee_changes
+from gridpact.community.office import Task
 from gridpact.community.tariffs.prices import get_fee_micro
 from gridpact.core.codec import CodecError, decode, encode
 from gridpact.core.errors import Problem

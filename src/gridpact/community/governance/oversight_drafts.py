@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.agreed_vat import build_vat_table
 from gridpact.community.governance.policy_drafts import read_office_settings, require_policy
-from gridpact.community.periods.agreed_vat import build_vat_table
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.agreed_fees import build_fee_table, is_same_table
 from gridpact.community.governance.allowance_terms import build_allowance_terms
 from gridpact.community.governance.fee_checks import find_table_problem
-from gridpact.community.membership.keys import parse_public_key
+from gridpact.community.members.keys import parse_public_key
 from gridpact.community.office import SETTINGS
-from gridpact.community.periods.agreed_fees import build_fee_table, is_same_table
 from gridpact.community.settings import Settings, read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.billing.agreed_fees import read_fee_table
 from gridpact.community.governance.allowance_terms import describe_allowance_terms
 from gridpact.community.governance.oversight_texts import OversightSummary, summarize_oversight
 from gridpact.community.governance.price_texts import describe_prices
 from gridpact.community.governance.printable import make_printable
-from gridpact.community.periods.agreed_fees import read_fee_table
 from gridpact.community.tariffs.agreed import encode_price_table
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import MICRO_PER_CENT, NANO_PER_CENT

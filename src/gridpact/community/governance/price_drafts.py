@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.governance.policy_drafts import read_office_settings, require_policy
 from gridpact.community.governance.price_texts import describe_price_changes
-from gridpact.community.membership.timeline import list_price_entries
+from gridpact.community.members.timeline import list_price_entries
 from gridpact.community.office import Office
 from gridpact.community.tariffs.agreed import build_price_table, require_table_fits
 from gridpact.core.errors import InputError, Problem

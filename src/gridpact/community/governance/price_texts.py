@@ -6,7 +6,7 @@ from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.membership.timeline import GRID_SUBJECTS
+from gridpact.community.members.timeline import GRID_SUBJECTS
 from gridpact.community.tariffs.agreed import WEEKDAYS, format_hours
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.text.translation import Message, join_messages

@@ -6,10 +6,10 @@ import shlex
 from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.agreed_vat import build_vat_table, find_first_difference
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.governance.oversight_texts import describe_vat
 from gridpact.community.office import Task
-from gridpact.community.periods.agreed_vat import build_vat_table, find_first_difference
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.app.transaction_types import rules_of

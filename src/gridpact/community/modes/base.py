@@ -11,20 +11,20 @@ from datetime import date
 from functools import partial
 from typing import Any, ClassVar, Literal, NamedTuple
 
+from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.drafts import MEMBERSHIP_FEE, Kind, Row
+from gridpact.community.billing.facts import BillingFacts
+from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.shared_rows import name_priced_points, sum_shared_rows
 from gridpact.community.contracts.supplier_duties import list_community_duties
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.findings import Finding, list_findings
 from gridpact.community.invoicing.types import Day, Document, Vat
 from gridpact.community.member_types import Member, Person
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.sites import Site
-from gridpact.community.membership.table import TableEntry
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.sites import Site
+from gridpact.community.members.table import TableEntry
 from gridpact.community.office import Office, Task
-from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.billing import MEMBERSHIP_FEE, Kind, Row
-from gridpact.community.periods.facts import BillingFacts
-from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.shared_rows import name_priced_points, sum_shared_rows
 from gridpact.community.readings.backlog import Backlog, plan_backlog
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings

@@ -7,6 +7,10 @@ from datetime import date
 from types import MappingProxyType
 from typing import Any
 
+from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.drafts import Kind, Row
+from gridpact.community.billing.issue_log import read_bills
+from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.contracts.listing import check_vat_status, describe_contracts
 from gridpact.community.contracts.members import (
     add_seller_details,
@@ -21,15 +25,11 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Day, Document
 from gridpact.community.member_types import Member, Person
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.table import TableEntry
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.table import TableEntry
 from gridpact.community.modes.sharing import Sharing
 from gridpact.community.office import Task
-from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.billing import Kind, Row
-from gridpact.community.periods.issue_log import read_bills
-from gridpact.community.periods.office_rows import OfficeRows
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import describe_placeholders
 from gridpact.community.readings.series import Readings

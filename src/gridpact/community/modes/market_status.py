@@ -11,7 +11,7 @@ from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.seats import list_awaiting_vote
 from gridpact.community.governance.vat_checks import check_vat
-from gridpact.community.membership.keys import describe_pending_keys
+from gridpact.community.members.keys import describe_pending_keys
 from gridpact.community.office import LEDGER, MARKET, node_command
 from gridpact.community.payments.approval_summaries import read_requests
 from gridpact.community.trading.unconfirmed_days import (

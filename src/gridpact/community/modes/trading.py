@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from datetime import date
 
-from gridpact.community.agents import plan_site_instructions
+from gridpact.community.billing.drafts import Kind, Row
+from gridpact.community.billing.market_notes import note_market
+from gridpact.community.billing.market_rows import sum_market_rows
 from gridpact.community.findings import Finding
 from gridpact.community.invoicing.types import Day, Vat
 from gridpact.community.member_types import Member, Person
-from gridpact.community.membership.sites import Site
-from gridpact.community.membership.table import TableEntry
+from gridpact.community.members.sites import Site
+from gridpact.community.members.table import TableEntry
 from gridpact.community.modes.base import Mode, SitePlan
 from gridpact.community.modes.market_status import describe_market, list_overdue_work
 from gridpact.community.office import Task
-from gridpact.community.periods.billing import Kind, Row
-from gridpact.community.periods.market_notes import note_market
-from gridpact.community.periods.market_rows import sum_market_rows
 from gridpact.community.readings.backlog import Backlog, plan_backlog
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
+from gridpact.community.trading.agents import plan_site_instructions
 from gridpact.community.trading.connections import plan_connections
 from gridpact.community.trading.grid_limits import plan_grid_rules, plan_routes
 from gridpact.community.trading.market_days import (

@@ -14,7 +14,7 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.set_offs import plan_set_offs
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import CarriedAmount
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import (
     Due,
     booked_until,

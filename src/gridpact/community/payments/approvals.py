@@ -6,7 +6,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Task
 from gridpact.community.payments.approval_summaries import describe_booking
 from gridpact.core.errors import Problem

@@ -6,7 +6,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.member_types import find_shared_names, label_member
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.bad_debts import describe_late_payment
 from gridpact.community.payments.balances import (
     Due,

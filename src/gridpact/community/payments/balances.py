@@ -9,6 +9,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items
 from gridpact.community.banking.attempts import Attempt, sum_underway
+from gridpact.community.billing.issue_log import (
+    MemberDocument,
+    issued_documents,
+    read_closed_bills,
+    read_documents,
+)
 from gridpact.community.database.accounts import select_open_cents, select_settlements
 from gridpact.community.database.bank import (
     SETTLED,
@@ -25,15 +31,9 @@ from gridpact.community.database.invoices import has_seller_documents, select_aw
 from gridpact.community.database.orders import select_attempts
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.payments.other_items import list_balances, list_sales_accounts
-from gridpact.community.periods.issue_log import (
-    MemberDocument,
-    issued_documents,
-    read_closed_bills,
-    read_documents,
-)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -7,9 +7,16 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from gridpact.community.backups.restore import (
+    finish_restore,
+    is_restored,
+    require_confirmed_restore,
+    require_matched_entries,
+)
 from gridpact.community.banking import batch_of
 from gridpact.community.banking.attempts import sum_underway
 from gridpact.community.banking.batch_groups import BatchGroups
+from gridpact.community.billing.issue_log import issued_documents, require_payable
 from gridpact.community.database.batches import (
     delete_batches,
     insert_batch,
@@ -23,13 +30,6 @@ from gridpact.community.office import command_line
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of, read_attempts
 from gridpact.community.payments.held_files import HELD, locate_file
 from gridpact.community.payments.orders import plan_files
-from gridpact.community.periods.issue_log import issued_documents, require_payable
-from gridpact.community.restore import (
-    finish_restore,
-    is_restored,
-    require_confirmed_restore,
-    require_matched_entries,
-)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, free_name, make_folder, write_atomically
 from gridpact.core.text.amounts import counted

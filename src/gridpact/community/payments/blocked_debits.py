@@ -14,8 +14,8 @@ from gridpact.community.banking.sepa_rules import Order, schedule
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.mandates import reuses_reference
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.mandates import reuses_reference
 from gridpact.community.payments.balances import batches_of, payable_documents, read_owners
 from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.payments.orders import RETRIES, list_mandate_uses

@@ -4,6 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.billing.issue_log import (
+    issued_documents,
+    list_unreplaced,
+    read_closed_bills,
+)
 from gridpact.community.database.cache import cache_accounts
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.sales import (
@@ -12,11 +17,6 @@ from gridpact.community.database.sales import (
     select_direct_payments,
 )
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.periods.issue_log import (
-    issued_documents,
-    list_unreplaced,
-    read_closed_bills,
-)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT

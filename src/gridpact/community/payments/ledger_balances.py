@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.bank import WRITTEN_OFF, Entry, State
 from gridpact.community.database.cache import read_member_numbers
 from gridpact.community.database.connection import write_database
@@ -14,7 +15,7 @@ from gridpact.community.database.decisions import read_booked_payments, save_boo
 from gridpact.community.database.opening_balances import OPENING_BALANCE, parse_account_reference
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.approvals import (
     check_limit,
@@ -26,7 +27,6 @@ from gridpact.community.payments.approvals import (
 )
 from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.payments.other_items import read_opening_balances, read_shares
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.unbilled_amounts import sum_unbilled_nano
 from gridpact.core.model import Clock
 from gridpact.core.text.translation import Message, Money

@@ -24,10 +24,11 @@ from gridpact.community.banking.sepa_rules import (
 )
 from gridpact.community.banking.sepa_xml import PaymentBlock
 from gridpact.community.banking.swiss_transfers import SWISS, check_swiss_parties
+from gridpact.community.billing.documents import account_of
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.mandates import reuses_reference
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.mandates import reuses_reference
 from gridpact.community.payments.balances import (
     account_items,
     payable_items,
@@ -45,7 +46,6 @@ from gridpact.community.payments.holds import (
     limit_orders,
     skip_carried,
 )
-from gridpact.community.periods.documents import account_of
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT

@@ -20,7 +20,7 @@ from gridpact.community.database.opening_balances import (
 from gridpact.community.database.sales import make_sales_reference, select_credited
 from gridpact.community.database.shares import make_share_reference, name_share, select_shares
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -15,6 +15,7 @@ from gridpact.community.banking.matching import (
     accept_two_of_three,
     booking_order,
 )
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.bank import (
     Entry,
     State,
@@ -25,7 +26,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.opening_balances import parse_account_reference
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.invoicing.qr_bill import list_qr_references
-from gridpact.community.membership.directory import list_named, payer_named, read_people
+from gridpact.community.members.directory import list_named, payer_named, read_people
 from gridpact.community.payments.balances import (
     account_items,
     entries_of,
@@ -39,7 +40,6 @@ from gridpact.community.payments.ledger_balances import (
     follow_booking,
 )
 from gridpact.community.payments.other_items import can_book_on_account, make_account_item
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.returns import KNOWN_REASONS, check_returns
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import (
     batches_of,
     dues,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.operator_report import ROUNDING_WH
 from gridpact.core.text.translation import DayRange, Energy, Message
 

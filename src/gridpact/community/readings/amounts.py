@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.terms import point_id
 from gridpact.community.readings.series import FED_IN, TAKEN
 from gridpact.core.text.translation import Energy, Message
 from gridpact.energy.metering.plausibility import DayShape, measure_shape

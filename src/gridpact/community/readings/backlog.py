@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.enrolment import (
+from gridpact.community.backups.restore import MARK
+from gridpact.community.members.enrolment import (
     list_unenrolled,
     plan_enrolment,
     require_enrolled,
 )
 from gridpact.community.readings.settlement import repriced_days
-from gridpact.community.restore import MARK
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

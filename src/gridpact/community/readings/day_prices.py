@@ -6,10 +6,10 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from gridpact.community.billing_calendar import parse_first_day
 from gridpact.community.database.answers import encode_by_day
 from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.ledger_days import settled_day, settled_grid_prices, settled_windows
+from gridpact.community.settings.billing_calendar import parse_first_day
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.tariffs.time_of_day import plan_grid_prices, plan_windows
 from gridpact.core.model import FeePayer

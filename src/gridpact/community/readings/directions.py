@@ -10,7 +10,7 @@ import numpy as np
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.core.text.translation import Message, join_names
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.types import Flag, MeterSeries

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.contract_parties import list_contracts, restrict_to_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts, restrict_to_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.energy.metering.substitutes import substitute_missing
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, PointEnergy

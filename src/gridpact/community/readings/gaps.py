@@ -8,8 +8,8 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 from gridpact.community.ledger_days import settled_day
-from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import restrict_to_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET
 from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.core.text.translation import Message, Plain

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.operator_totals import StoredTotal, read_operator_totals
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.deliveries import is_foreign, read_own_ids
 from gridpact.energy.metering.messages.content import Quantity
 from gridpact.energy.tables.calendar import days_between, midnight_s

@@ -10,7 +10,7 @@ from collections import defaultdict
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.readings.estimates import is_placeholder
 from gridpact.community.readings.gaps import find_market_estimates, spans_of

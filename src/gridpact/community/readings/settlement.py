@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.ledger_bills import choose_open_name
 from gridpact.community.ledger_days import energy_of, settled_day
-from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import restrict_to_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.holders import assign_readings, plan_moves

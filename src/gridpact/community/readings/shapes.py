@@ -14,7 +14,7 @@ from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.community.readings.amounts import (
     CONSUMPTION,
     FEED_IN,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.amounts import HISTORY_DAYS
 from gridpact.community.readings.shapes import SILENT_DAYS, report_silence
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.gaps import spans_of
 from gridpact.core.text.translation import DayRange, Message, Plain
 

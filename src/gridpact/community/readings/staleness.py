@@ -9,10 +9,10 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import build_stop
-from gridpact.community.ledger_trial import TrialState
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import plan_enrolment
-from gridpact.community.membership.timeline import get_tariffs
+from gridpact.community.ledger.trial import TrialState
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import plan_enrolment
+from gridpact.community.members.timeline import get_tariffs
 from gridpact.community.office import MARKET, OFFICE
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.settlement import plan_settlement

@@ -6,7 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.estimates import is_placeholder
 from gridpact.energy.metering.types import Flag

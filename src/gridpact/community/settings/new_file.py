@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
-from gridpact.community import settings_template as template
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
+from gridpact.community.settings import template
 from gridpact.community.settings.types import CONTRACTS, SHARING
 from gridpact.community.tariffs.prices import SHARED_CENTS
 

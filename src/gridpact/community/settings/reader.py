@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from gridpact.community.invoicing.tax_profile import read_profile
+from gridpact.community.settings.errors import describe_validation_error
 from gridpact.community.settings.sections import Eda
 from gridpact.community.settings.types import CONTRACTS, SHARING, Settings
-from gridpact.community.settings_errors import describe_validation_error
 from gridpact.community.tariffs.validation import ENERGY_PRICES, check_dates, check_tariffs
 from gridpact.core.addresses import is_server_address
 from gridpact.core.errors import InputError, Problem

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import msgspec
 from msgspec import Meta
 
-from gridpact.community.billing_calendar import BillingCalendar, Length
 from gridpact.community.findings import Level
 from gridpact.community.invoicing.qr_bill import is_swiss_iban
 from gridpact.community.invoicing.tax_profile import (
@@ -18,6 +17,7 @@ from gridpact.community.invoicing.tax_profile import (
     get_shipped_profile,
     load_shipped_profiles,
 )
+from gridpact.community.settings.billing_calendar import BillingCalendar, Length
 from gridpact.community.settings.sections import ContractSettings, Eda, Mail, Mailbox, Sender
 from gridpact.community.tariffs.fees import Fee
 from gridpact.community.tariffs.prices import (

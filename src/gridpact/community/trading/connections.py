@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 from nacl.utils import random
 
-from gridpact.community.membership.keys import plan_key_change
+from gridpact.community.members.keys import plan_key_change
 from gridpact.community.office import MARKET, OFFICE, Task
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.community.trading.unit_limits import plan_unit_limits
@@ -48,8 +48,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.member_types import Person
-    from gridpact.community.membership.sites import Site
-    from gridpact.community.membership.table import TableEntry
+    from gridpact.community.members.sites import Site
+    from gridpact.community.members.table import TableEntry
     from gridpact.community.office import Office
 
 

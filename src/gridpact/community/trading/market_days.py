@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, cast
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.database.ledger_bills import choose_open_name
+from gridpact.community.ledger.trial import TrialState
+from gridpact.community.ledger.witness_rules import get_billed_day
 from gridpact.community.ledger_days import settled_day, unsettled_days
-from gridpact.community.ledger_trial import TrialState
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import plan_enrolment
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import plan_enrolment
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.settlement import plan_settlement, repriced_days
 from gridpact.community.readings.staleness import find_stale_days, simulate, try_task
-from gridpact.community.witness_rules import get_billed_day
 from gridpact.core.model import BillLine, Phase, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.allowances.keys import PLAN

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from gridpact.community.agents import read_instructions
 from gridpact.community.member_types import Person
-from gridpact.community.membership.sites import DEFAULT_TECHNOLOGY, PLANT_KW_MAX, Site
+from gridpact.community.members.sites import DEFAULT_TECHNOLOGY, PLANT_KW_MAX, Site
 from gridpact.community.office import MARKET, Office
+from gridpact.community.trading.agents import read_instructions
 from gridpact.community.trading.unit_limits import read_rating, read_registered_w
 from gridpact.core.errors import InputError
 from gridpact.core.model.certificates import Device

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, cast
 
-from gridpact.community.ledger_trial import TrialState
+from gridpact.community.ledger.trial import TrialState
 from gridpact.community.office import MARKET
 from gridpact.ledger.billing.day_bills import sum_late_premiums_nano
 from gridpact.ledger.billing.lines import sum_unbilled_goods_nano

@@ -6,6 +6,7 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
+from gridpact.community.ledger.witness_rules import get_billed_day
 from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.office import MARKET
 from gridpact.community.readings.settlement import awaits_files
@@ -15,7 +16,6 @@ from gridpact.community.trading.market_days import (
     plan_day_billing,
 )
 from gridpact.community.trading.unconfirmed_texts import describe_causes, describe_unconfirmed
-from gridpact.community.witness_rules import get_billed_day
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import DayRange, Message, join_messages
 from gridpact.ledger.days.checks import CHECK, MemberCheck, Reason, Status, read_check

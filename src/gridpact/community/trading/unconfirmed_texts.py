@@ -6,8 +6,8 @@ from collections import defaultdict
 from datetime import date
 from typing import TYPE_CHECKING
 
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.gaps import spans_of
 from gridpact.core.text.translation import DayRange, Message, join_messages
 from gridpact.ledger.oversight.confirmations import list_releasers, may_confirm

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from gridpact.community.member_types import Person
-    from gridpact.community.membership.sites import Site
+    from gridpact.community.members.sites import Site
     from gridpact.community.office import Office
 
 

@@ -10,8 +10,8 @@ from stdnum import iban
 from gridpact.community.banking.mentions import BATCH_DELAY_MAX
 from gridpact.community.database.bank import PENDING
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.change_requests import list_pending_requests
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.change_requests import list_pending_requests
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import (
     FOLDER,
     Due,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from gridpact.community.membership.battery_plans import find_planned_battery
+from gridpact.community.members.battery_plans import find_planned_battery
 from gridpact.operations.agents.contract import find_instructions
 from gridpact.operations.view import LedgerView
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.change_requests import (
+from gridpact.community.members.change_requests import (
     list_approved_requests,
     list_pending_requests,
 )
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.requested_values import (
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.requested_values import (
     KIND_LABELS,
     is_in_effect,
 )

@@ -18,7 +18,7 @@ from gridpact.community.database.totals import (
     sum_recurring_cents,
 )
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import read_owners
 from gridpact.community.payments.double_payments import note_replaced_files

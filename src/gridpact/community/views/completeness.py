@@ -11,8 +11,8 @@ from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import settled_day
-from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import restrict_to_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
 from gridpact.community.readings.gaps import days_with_readings

@@ -13,10 +13,10 @@ from gridpact.core.units import NANO_PER_CENT, PERMILLE, floor_divide
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
+    from gridpact.community.billing.drafts import Kind
+    from gridpact.community.billing.facts import BillingFacts
+    from gridpact.community.billing.series import Series
     from gridpact.community.office import Office
-    from gridpact.community.periods.billing import Kind
-    from gridpact.community.periods.facts import BillingFacts
-    from gridpact.community.periods.series import Series
     from gridpact.community.views.correction_plan import CorrectionPlan
 
 

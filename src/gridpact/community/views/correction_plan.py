@@ -9,23 +9,23 @@ from functools import cache, partial
 from itertools import filterfalse, groupby, product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from gridpact.community.billing.documents import ENERGY_KINDS
+from gridpact.community.billing.ended_amounts import EndedAmounts, EndedTerms, compare_terms
+from gridpact.community.billing.ended_holdings import (
+    complete_record,
+    list_changed_kinds,
+)
+from gridpact.community.billing.manual_rows import ENERGY_CORRECTION
+from gridpact.community.billing.series import Series
 from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.manual_rows import ManualRow
 from gridpact.community.facts.base import Adoption
 from gridpact.community.ledger_days import list_ended_days
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import plan_enrolment
-from gridpact.community.membership.timeline import get_tariffs
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import plan_enrolment
+from gridpact.community.members.timeline import get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
-from gridpact.community.periods.documents import ENERGY_KINDS
-from gridpact.community.periods.ended_amounts import EndedAmounts, EndedTerms, compare_terms
-from gridpact.community.periods.ended_holdings import (
-    complete_record,
-    list_changed_kinds,
-)
-from gridpact.community.periods.manual_rows import ENERGY_CORRECTION
-from gridpact.community.periods.series import Series
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import simulate
@@ -37,10 +37,10 @@ from gridpact.ledger.days.types import MemberDay, member_day_key
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from gridpact.community.billing.drafts import Kind
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office, Task
-    from gridpact.community.periods.billing import Kind
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.tariffs.steps import TariffSteps
 
 

@@ -5,24 +5,24 @@ from __future__ import annotations
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gridpact.community.bill_items import get_day, get_energy_wh
+from gridpact.community.billing.agreed_fees import get_configured_fees
+from gridpact.community.billing.bill_items import get_day, get_energy_wh
+from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.documents import ENERGY_KINDS, KINDS
+from gridpact.community.billing.facts import BillingFacts
+from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.series import Series
 from gridpact.community.facts import differences
 from gridpact.community.invoicing.types import round_to_cents
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.agreed_fees import get_configured_fees
-from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.documents import ENERGY_KINDS, KINDS
-from gridpact.community.periods.facts import BillingFacts
-from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.series import Series
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
     from datetime import date
 
+    from gridpact.community.billing.drafts import Kind, Row
     from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office
-    from gridpact.community.periods.billing import Kind, Row
 
 
 class PendingCorrection(NamedTuple):

@@ -16,12 +16,12 @@ from decimal import Decimal
 from itertools import combinations
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing import drafts as billing
+from gridpact.community.billing.market_rows import ROW_TEXTS
+from gridpact.community.billing.office_rows import UNTAXED
 from gridpact.community.contracts.seller_invoices import CORRECTED, GIFT, MIXED_PAYMENT
 from gridpact.community.invoicing.tax_rules import choose_text
 from gridpact.community.invoicing.wording import compile_wording, fill_wording
-from gridpact.community.periods import billing
-from gridpact.community.periods.market_rows import ROW_TEXTS
-from gridpact.community.periods.office_rows import UNTAXED
 from gridpact.core.text.formatting import MINUS
 from gridpact.core.text.translation import DayRange, Energy, Message, Money, Translator
 from gridpact.core.units import MICRO_PER_CENT, MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH

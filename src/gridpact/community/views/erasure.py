@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date, timedelta
 
+from gridpact.community.billing.day_endings import list_history_days, list_old_days, precedes_market
+from gridpact.community.billing.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.findings import Finding, Level
 from gridpact.community.member_types import Person
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Office
 from gridpact.community.payments.ledger_balances import sum_pending_nano
 from gridpact.community.payments.other_items import read_shares
-from gridpact.community.periods.day_endings import list_history_days, list_old_days, precedes_market
-from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills
 from gridpact.community.readings.copies import list_remaining
 from gridpact.community.readings.staleness import find_stale_days
 from gridpact.community.views.allowances import list_allowance_obstacles

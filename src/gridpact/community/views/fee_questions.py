@@ -6,10 +6,10 @@ from collections import Counter
 from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.agreed_fees import get_billed_fees
+from gridpact.community.billing.series import Series
 from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.agreed_fees import get_billed_fees
-from gridpact.community.periods.series import Series
 from gridpact.community.question_types import Question
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.tariffs.fees import charge_one_off
@@ -18,9 +18,9 @@ from gridpact.core.text.translation import Message, Plain, join_messages
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.member_types import Member
     from gridpact.community.office import Office
-    from gridpact.community.periods.facts import BillingFacts
     from gridpact.community.tariffs.fees import Fee
 
 

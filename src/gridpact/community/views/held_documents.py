@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from itertools import groupby
 from pathlib import Path
 
+from gridpact.community.billing.issue_log import DOCUMENTS
+from gridpact.community.billing.mail import SENT, DeliveryRecord
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.filters import Hidden
 from gridpact.community.database.invoices import select_issue_order
 from gridpact.community.json_lists import read_list
 from gridpact.community.payments.balances import FOLDER
 from gridpact.community.payments.held_files import list_bank_files
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.mail import SENT, DeliveryRecord
 from gridpact.community.views.office_copy import list_held_back, read_status
 
 _read_issue_order = cache_query(select_issue_order)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.requests import LoggedRequest, select_requests
-from gridpact.community.membership.directory import find_person, read_people
+from gridpact.community.members.directory import find_person, read_people
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

@@ -6,6 +6,9 @@ from typing import Any
 
 import msgspec
 
+from gridpact.community.billing.issue_log import (
+    list_own_documents,
+)
 from gridpact.community.database.answers import read_answers
 from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.database.manual_rows import read_manual_rows
@@ -15,20 +18,17 @@ from gridpact.community.database.replaced_values import read_replaced_values
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
-from gridpact.community.membership.applications import find_approved
-from gridpact.community.membership.battery_reports import list_battery_reports, read_battery_report
-from gridpact.community.membership.change_requests import list_own_requests
-from gridpact.community.membership.circulars import export_deliveries
-from gridpact.community.membership.predecessors import export_from_predecessors
-from gridpact.community.membership.preferences import read_all_preferences
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.applications import find_approved
+from gridpact.community.members.battery_reports import list_battery_reports, read_battery_report
+from gridpact.community.members.change_requests import list_own_requests
+from gridpact.community.members.circulars import export_deliveries
+from gridpact.community.members.predecessors import export_from_predecessors
+from gridpact.community.members.preferences import read_all_preferences
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.payments.other_items import read_shares
-from gridpact.community.periods.issue_log import (
-    list_own_documents,
-)
 from gridpact.community.views.books.shares import describe_holder
 from gridpact.community.views.devices.readings import list_stored_readings
 from gridpact.community.views.energy.retained_sales import list_own_sales

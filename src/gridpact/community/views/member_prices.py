@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import split_by_price
+from gridpact.community.billing.agreed_fees import get_billed_fees
+from gridpact.community.billing.drafts import NO_VAT
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.terms import split_by_price
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.agreed_fees import get_billed_fees
-from gridpact.community.periods.billing import NO_VAT
 from gridpact.community.settings import get_status_on
 from gridpact.community.tariffs.fees import charge_one_off
 from gridpact.community.tariffs.prices import GRID_KEYS, get_fee_micro, get_grid_price, get_price

@@ -11,8 +11,8 @@ from gridpact.community.database.doubtful_columns import read_doubtful_columns
 from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.column_mapping import FEE, ColumnQuestion
-from gridpact.community.membership.terms import split_by_price
+from gridpact.community.members.column_mapping import FEE, ColumnQuestion
+from gridpact.community.members.terms import split_by_price
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, command_line
 from gridpact.community.question_types import Question

@@ -7,10 +7,10 @@ import io
 from collections.abc import Sequence
 
 from gridpact.community.member_types import Person
-from gridpact.community.membership.cells import escape_formula
-from gridpact.community.membership.fee_groups import format_groups
-from gridpact.community.membership.fields import SITE_LABELS, format_details, format_point
-from gridpact.community.membership.vat_statuses import format_statuses
+from gridpact.community.members.cells import escape_formula
+from gridpact.community.members.fee_groups import format_groups
+from gridpact.community.members.fields import SITE_LABELS, format_details, format_point
+from gridpact.community.members.vat_statuses import format_statuses
 from gridpact.community.modes.base import PRICE_FIELDS
 from gridpact.community.modes.lookup import find_mode, get_mode
 from gridpact.community.office import Office

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.database.pseudonyms import read_pseudonyms
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:

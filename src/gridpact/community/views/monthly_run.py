@@ -5,14 +5,14 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from gridpact.community.backups.restore import MARK, is_restored
+from gridpact.community.billing.issue_log import read_closed_bills
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.issue_log import read_closed_bills
-from gridpact.community.periods.run_log import read_runs
 from gridpact.community.readings.inbox import list_held
-from gridpact.community.restore import MARK, is_restored
 from gridpact.community.views.periods import State, find_state, list_period_names
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT

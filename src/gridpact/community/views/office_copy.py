@@ -9,6 +9,14 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
+from gridpact.community.backups.restore import MARK
+from gridpact.community.backups.targets.local_state import (
+    open_local_store,
+    read_choice,
+    read_failure,
+    read_target_status,
+)
+from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.database.batches import select_all_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.findings import Finding, Level, build_stop
@@ -16,14 +24,6 @@ from gridpact.community.governance.policy_texts import describe_former_deputy
 from gridpact.community.office import LEDGER, Office, command_line
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.payments.held_files import HELD, list_bank_files, locate_file
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.restore import MARK
-from gridpact.community.targets.local_state import (
-    open_local_store,
-    read_choice,
-    read_failure,
-    read_target_status,
-)
 from gridpact.core.errors import GridpactError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import genesis_hash

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
+from gridpact.community.backups.restore import read_restore
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.membership.preferences import read_all_preferences
-from gridpact.community.restore import read_restore
+from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.views.energy.member_sums import Total, sum_period, tabulate_slots
 from gridpact.community.views.energy.service import WAITING_MEMBER_DAYS_MAX
 from gridpact.core.errors import GridpactError

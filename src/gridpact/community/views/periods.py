@@ -7,18 +7,18 @@ from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
 from enum import StrEnum
 
-from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.ledger_days import settled_day
-from gridpact.community.member_types import Person
-from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import (
+from gridpact.community.billing.issue_log import (
     DOCUMENTS,
     exclude_forgotten,
     is_on_ledger,
     list_unreplaced,
 )
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.ledger_days import settled_day
+from gridpact.community.member_types import Person
+from gridpact.community.members.contract_parties import restrict_to_contracts
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Office
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.community.billing.drafts import Billing, MemberPreview, Prices
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.table import read_members
-from gridpact.community.periods.billing import Billing, MemberPreview, Prices
+from gridpact.community.members.table import read_members
 from gridpact.community.readings.amounts import Comparison, compare_amounts, sum_readings
 from gridpact.community.readings.directions import describe_absent
 from gridpact.community.readings.meter_files import read_member_readings

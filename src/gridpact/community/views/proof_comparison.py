@@ -6,9 +6,9 @@ import re
 from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.billing.provenance import rate_days
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.periods.provenance import rate_days
 from gridpact.community.views.invoice_data import (
     CANCELLATIONS,
     CHARGES,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from gridpact.community.billing.provenance import Days, count_days
 from gridpact.community.invoicing.readings_claim import parse_note
-from gridpact.community.periods.provenance import Days, count_days
 from gridpact.core.text.amounts import counted
 from gridpact.ledger.kernel.proofs import ProofError
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.database.answers import LEAVE, read_answers
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.question_types import Question

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.series import Series
 from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.types import round_to_cents
-from gridpact.community.periods.series import Series
 from gridpact.community.views.corrections import iterate_adjustments, iterate_waiting_energy
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -18,8 +18,8 @@ from gridpact.core.units import NANO_PER_CENT
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from gridpact.community.billing.facts import BillingFacts
     from gridpact.community.database.manual_rows import ManualRow
-    from gridpact.community.periods.facts import BillingFacts
 
 
 def find_repeated(facts: BillingFacts, row: ManualRow) -> list[ManualRow]:

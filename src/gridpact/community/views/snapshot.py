@@ -12,29 +12,29 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.bill_items import get_day
+from gridpact.community.billing.bill_items import get_day
+from gridpact.community.billing.issue_log import DOCUMENTS, read_closed_bills, read_member_bills
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.database.filters import filter_folder
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.versions import REVISION
 from gridpact.community.invoicing.types import Document
-from gridpact.community.ledger_cache import (
+from gridpact.community.ledger.cache import (
     LedgerCache,
     has_office_claims,
     has_only_trading_since,
     read_block,
     read_stamp,
 )
+from gridpact.community.ledger.state import Block
 from gridpact.community.ledger_days import unsettled_days
-from gridpact.community.ledger_state import Block
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of, read_owners
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.returned_debits import read_returned_debits
-from gridpact.community.periods.issue_log import DOCUMENTS, read_closed_bills, read_member_bills
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.energy.retained_sales import read_retained_sales
 from gridpact.community.views.energy.totals import OfficeTerms

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from gridpact.community.membership.column_mapping import open_member_table, read_mappings
-from gridpact.community.membership.columns import FIELDS, IGNORE
-from gridpact.community.membership.fields import LABELS, SITE_LABELS
-from gridpact.community.membership.table import find_columns
+from gridpact.community.members.column_mapping import open_member_table, read_mappings
+from gridpact.community.members.columns import FIELDS, IGNORE
+from gridpact.community.members.fields import LABELS, SITE_LABELS
+from gridpact.community.members.table import find_columns
 from gridpact.community.modes.base import PRICE_FIELDS
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office

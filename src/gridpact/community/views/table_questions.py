@@ -6,10 +6,10 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership import reversals
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import LABELS
-from gridpact.community.membership.point_terms import FACTOR
+from gridpact.community.members import reversals
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import LABELS
+from gridpact.community.members.point_terms import FACTOR
 from gridpact.community.question_types import Question
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

@@ -11,8 +11,8 @@ from gridpact.community.facts.differences import find_differences
 from gridpact.community.facts.kinds import get_kind
 from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.timeline import list_dates
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.timeline import list_dates
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.question_types import Question
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.database.timeline import Value
     from gridpact.community.facts.base import Difference
-    from gridpact.community.membership.timeline import Entry
+    from gridpact.community.members.timeline import Entry
     from gridpact.community.office import Office
 
 CORRECTION, FIRST_DAY = "correction", "first-day:"

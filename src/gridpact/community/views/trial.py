@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from gridpact.community.billing.issue_log import read_closed_bills
+from gridpact.community.billing.trial_table import TrialRow, TrialTable, read_trial_table
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.directory import list_named, read_people
-from gridpact.community.periods.issue_log import read_closed_bills
-from gridpact.community.periods.trial_table import TrialRow, TrialTable, read_trial_table
+from gridpact.community.members.directory import list_named, read_people
 from gridpact.core.text.translation import Energy, Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT, PERMILLE
 

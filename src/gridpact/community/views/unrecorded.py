@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from gridpact.community.backups.restore import list_erased_members
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.consistency import list_unknown_members
 from gridpact.community.database.decisions import read_unproved
 from gridpact.community.database.invoices import select_skipped_serials
 from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.findings import Finding, Level, list_stops
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, command_line
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
-from gridpact.community.restore import list_erased_members
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.supply.bills import parse_seller

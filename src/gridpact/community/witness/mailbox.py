@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.mailbox.download import fetch_mail
-from gridpact.community.mailbox.state import check_mailbox, read_state
+from gridpact.community.mail.mailbox.download import fetch_mail
+from gridpact.community.mail.mailbox.state import check_mailbox, read_state
 from gridpact.community.settings import Mailbox
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger

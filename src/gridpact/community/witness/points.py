@@ -11,7 +11,7 @@ import unicodedata
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.pseudonyms import Pseudonyms
-from gridpact.community.membership.terms import POINT_LETTERS, point_id
+from gridpact.community.members.terms import POINT_LETTERS, point_id
 from gridpact.community.office import MARKET
 from gridpact.community.readings.comparison import strip_rank
 from gridpact.community.readings.meter_files import ID_LENGTH_MIN

@@ -15,7 +15,7 @@ from gridpact.community.actions.issuance.close import end_days, preview_closed_b
 from gridpact.community.actions.issuance.issue import record_bills
 from gridpact.community.actions.issuance.period_facts import plan_facts
 from gridpact.community.actions.registration.update import apply_update, update_of
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import INTERVAL_S, KEY, Office
 from gridpact.community.payments.balances import payable_items
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings

@@ -12,11 +12,11 @@ import numpy as np
 
 from gridpact.community.actions.registration.admission import compose_mandate
 from gridpact.community.actions.registration.update import apply_update, update_of
-from gridpact.community.agents import open_author, read_instructions, send_instructions
-from gridpact.community.membership.applications import set_accepting, store_application
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.preferences import Automation, Preferences, save_preferences
+from gridpact.community.members.applications import set_accepting, store_application
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.preferences import Automation, Preferences, save_preferences
 from gridpact.community.office import Office, send_with_shared_keys
+from gridpact.community.trading.agents import open_author, read_instructions, send_instructions
 from gridpact.community.trading.meters import plan_meter_key
 from gridpact.community.trading.validators import OPERATOR
 from gridpact.core.text.translation import Translator

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.side_tables import SideTable
+from gridpact.community.members.side_tables import SideTable
 from gridpact.community.office import INTERVAL_S
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.lab.demo_village.presets import read_preset

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.community.membership.battery_plans import find_mode_plan
-from gridpact.community.membership.battery_reports import save_battery_history, save_battery_report
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.preferences import read_all_preferences
+from gridpact.community.members.battery_plans import find_mode_plan
+from gridpact.community.members.battery_reports import save_battery_history, save_battery_report
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.office import INTERVAL_S, LEDGER, MARKET
 from gridpact.community.views.energy.service import History
 from gridpact.community.views.energy.spare_power import DAYS, divide_surplus_w

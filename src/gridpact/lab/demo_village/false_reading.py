@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import GridpactError

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.imports.importer import import_of, keep_findings
 from gridpact.community.folder_lock import lock_folder
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import INTERVAL_S, KEY, Office
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.community.witness.files import import_files

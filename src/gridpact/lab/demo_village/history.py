@@ -14,6 +14,7 @@ from gridpact.community.actions.bookings import book
 from gridpact.community.actions.imports.gap_filling import plan_gap_filling
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.oversight import acknowledge_notices, plan_release, release_readings
+from gridpact.community.billing.mail import hand_over, letters_of
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.notice_summaries import summarize_notices
@@ -21,7 +22,6 @@ from gridpact.community.governance.pending_readings import PendingSpan
 from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.mail import hand_over, letters_of
 from gridpact.community.trading.market_days import plan_day_billing
 from gridpact.community.trading.validators import OPERATOR
 from gridpact.energy.tables.calendar import days_between

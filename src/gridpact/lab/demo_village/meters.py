@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.trading.connections import name_meter
 from gridpact.core.codec import sha256
 from gridpact.core.model import Phase, Quality

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.roster import office_agents
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft
-from gridpact.community.membership.battery_plans import find_planned_battery
+from gridpact.community.members.battery_plans import find_planned_battery
 from gridpact.community.office import KEY, OFFICE, Office
 from gridpact.community.trading.market_days import plan_day_billing
 from gridpact.community.trading.validators import OPERATOR

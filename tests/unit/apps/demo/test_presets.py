@@ -9,7 +9,7 @@ from tests.support.site_client import connect
 
 from gridpact.apps.demo.processes import Village
 from gridpact.apps.demo.server import open_village_site
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.community.views.standing import read_standing
 from gridpact.core.model import Agreement, SlotState

@@ -22,13 +22,13 @@ from gridpact.apps.web.accounts import Role
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.bookings import list_unmatched
 from gridpact.community.actions.registration.admission import plan_approval, propose_fields
-from gridpact.community.mail_server import send_text
-from gridpact.community.membership.applications import list_pending
-from gridpact.community.membership.battery_plans import find_mode_plan
-from gridpact.community.membership.directory import read_people
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.mail.server import send_text
+from gridpact.community.members.applications import list_pending
+from gridpact.community.members.battery_plans import find_mode_plan
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.certificates import read_certificates
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, SlotState

@@ -18,9 +18,9 @@ from gridpact.community.actions.backups.before_update import (
     expire_update_backup,
     locate_update_backup,
 )
+from gridpact.community.backups.restore import is_restored
 from gridpact.community.database.migrations import FORMAT, select_format
 from gridpact.community.folder_lock import lock_folder
-from gridpact.community.restore import is_restored
 from gridpact.core.version import __version__
 from gridpact.node.duty_key import DUTY_KEY, SEALED
 

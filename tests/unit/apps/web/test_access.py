@@ -35,10 +35,10 @@ from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.site import Part
-from gridpact.community import mail_server
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.close import close
-from gridpact.community.membership.applications import set_accepting, store_application
+from gridpact.community.mail import server as mail_server
+from gridpact.community.members.applications import set_accepting, store_application
 from gridpact.community.office import LEDGER
 from gridpact.community.views.energy.cache import FILE as HISTORY
 
@@ -355,7 +355,7 @@ def serve(kind, request, parent, *, is_thorough=False):
         # The forms may store any text as the mail server.
         patch.setattr(mail_server, "SMTP", refuse)
         patch.setattr(mail_server, "SMTP_SSL", refuse)
-        patch.setattr("gridpact.community.mailbox.imap.IMAP4_SSL", refuse)
+        patch.setattr("gridpact.community.mail.mailbox.imap.IMAP4_SSL", refuse)
         if is_thorough and kind != "W":
             crawl_site(server)
         yield server

@@ -18,8 +18,8 @@ from tests.unit.apps.web.member.member_client import browse
 from gridpact import MemberClient
 from gridpact.apps.client.contracts import STEP_PATH
 from gridpact.apps.sites.folder import open_site
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.keys import replace_member_key
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.keys import replace_member_key
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.ledger.rules.transactions import Kind

@@ -14,7 +14,7 @@ from gridpact.apps.web.data.device_store import Devices
 from gridpact.apps.web.erasure import remove_forgotten
 from gridpact.community.invoicing import Party
 from gridpact.community.member_types import Member, Person
-from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.members.directory import read_people, write_people
 
 
 def test_erasure_deletes_accounts_sessions_and_devices(tmp_path):

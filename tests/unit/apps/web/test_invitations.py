@@ -10,7 +10,7 @@ from gridpact.apps.cli import app as cli
 from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.apps.web.invitations import invite
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.core.errors import InputError
 
 

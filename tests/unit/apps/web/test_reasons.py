@@ -10,7 +10,7 @@ import pytest
 
 from gridpact.apps.web.reasons import reason
 from gridpact.apps.web.words import Words
-from gridpact.community.membership.table import read_members
+from gridpact.community.members.table import read_members
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, select_browser_variant, verbatim

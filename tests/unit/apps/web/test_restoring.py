@@ -12,8 +12,8 @@ from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.backups import folders as backup
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.office import Office
-from gridpact.community.restore import confirm_restore
 
 
 def test_members_sign_in_after_a_restore_and_the_next_month_closes(

@@ -20,10 +20,10 @@ from gridpact.community.actions.backups.folders import back_up, list_surplus_bac
 from gridpact.community.actions.backups.records import is_kept, stamp_records
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.backups.restore import confirm_restore
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.batches import prepare
-from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.restore import confirm_restore
 from gridpact.core.errors import InputError, StoreError
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock

@@ -28,10 +28,10 @@ from gridpact.community.actions.preferences import SavePreferences
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing.types import Mandate
-from gridpact.community.membership.change_requests import find_request, list_own_requests
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.preferences import Preferences, read_preferences
-from gridpact.community.membership.side_tables import SELF_SERVICE_FILE
+from gridpact.community.members.change_requests import find_request, list_own_requests
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.preferences import Preferences, read_preferences
+from gridpact.community.members.side_tables import SELF_SERVICE_FILE
 from gridpact.community.office import Office
 from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError

@@ -19,8 +19,8 @@ from gridpact.community.actions import contract_steps as actions
 from gridpact.community.contracts.listing import list_contract_rows
 from gridpact.community.contracts.records import find_contract
 from gridpact.community.ledger_days import member_day
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
 from gridpact.community.readings.staleness import find_stale_days
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel import Account, account_key

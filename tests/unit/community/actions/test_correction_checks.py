@@ -23,9 +23,9 @@ from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
 from gridpact.community.actions.payments import RecordCashPayment, UndoBookings, WriteOff
 from gridpact.community.actions.reminders import Remind
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.payments.balances import account_items
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -64,7 +64,7 @@ def start(bill_once, tmp_path, monkeypatch):
         move_clock(date(2027, 2, 3))
         return books
 
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     return bill
 
 

@@ -21,7 +21,7 @@ from gridpact.community.actions.readings import ProcessInbox
 from gridpact.community.eda import limits
 from gridpact.community.eda.events import EVENTS, find_states, read_events
 from gridpact.community.eda.requests import ZONE
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.readings.inbox import describe_held_days, list_held
 from gridpact.community.views.eda import check_points, list_messages

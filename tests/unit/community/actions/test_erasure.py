@@ -17,7 +17,7 @@ from gridpact.community.actions.members import EraseMember
 from gridpact.community.database.json_files import ARCHIVE, MEMBERS
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import write_list
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.community.readings.copies import list_remaining
 from gridpact.community.readings.formats import load_formats, remember_formats

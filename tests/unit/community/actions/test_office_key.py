@@ -15,7 +15,7 @@ from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.office_key import NEXT, RECOVERY, replace_key
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, OFFICE, Office
 from gridpact.core.model import Party
 from gridpact.ledger.rules.keys import party_key

@@ -34,14 +34,14 @@ from gridpact.community.actions.office_key import decrypt_with_recovery_code, re
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.reminders import SendReminders
 from gridpact.community.actions.requests import Request
-from gridpact.community.agents import may_sign_for, open_author
+from gridpact.community.backups.restore import mark_as_backup, read_restore
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.requests import select_requests
 from gridpact.community.database.versions import DATABASE, REVISION
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.restore import mark_as_backup, read_restore
+from gridpact.community.trading.agents import may_sign_for, open_author
 from gridpact.community.views.bank_files import list_earlier_files
 from gridpact.community.views.office_copy import list_held_back, open_store, read_status
 from gridpact.core.errors import InputError, StoreError
@@ -77,7 +77,7 @@ def partners(founded, tmp_path, monkeypatch):
     monkeypatch.setattr(commands, "_ask_code", lambda: founded[1])
     # Typesetting would take most of the time.
     write_pdf = lambda document, *_, **__: f"%PDF {document.member.name}".encode()  # noqa: E731
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", write_pdf)
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", write_pdf)
     return Partners(shutil.copytree(founded[0], tmp_path / "all"), monkeypatch)
 
 

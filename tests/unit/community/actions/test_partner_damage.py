@@ -19,12 +19,12 @@ from gridpact.community.actions.backups import takeover
 from gridpact.community.actions.backups.copier import secure_records, update_copy
 from gridpact.community.actions.backups.records import OFFICE_ONLY, RECOVERY, stamp_records
 from gridpact.community.actions.office_key import decrypt_with_recovery_code, replace_key
-from gridpact.community.agents import may_sign_for
+from gridpact.community.backups.targets.local_state import read_target_status
 from gridpact.community.database.migrations import FORMAT
 from gridpact.community.database.versions import DATABASE
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.targets.local_state import read_target_status
+from gridpact.community.trading.agents import may_sign_for
 from gridpact.community.views.office_copy import open_store, read_partner_status
 from gridpact.core.errors import StoreError
 from gridpact.core.files import walk_files

@@ -29,10 +29,10 @@ from gridpact.community.actions.issuance import close as closing
 from gridpact.community.actions.issuance.member_documents import VAT_ALREADY_CORRECTED
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.year_lock import read_locked_year
 from gridpact.community.office import KEY, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -88,7 +88,7 @@ class Books:
 @pytest.fixture(scope="module", autouse=True)
 def february():
     with clock_at(date(2027, 2, 3)), pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+        patch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
         yield
 
 

@@ -9,9 +9,9 @@ from tests.unit.apps.web.office_client import clicking, words_of
 from gridpact import Community
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.issuance import readiness
+from gridpact.community.backups.restore import MARK
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.year_lock import save_locked_year
-from gridpact.community.restore import MARK
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import InputError
 

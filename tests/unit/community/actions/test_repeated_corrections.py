@@ -14,10 +14,10 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.issuance.lost_rows import RowChanges
 from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.corrections import list_waiting_rows
 from gridpact.core.errors import InputError
 

@@ -17,7 +17,7 @@ def test_no_price_changes_while_a_close_is_interrupted(tmp_path, monkeypatch):
     office = new_office(tmp_path, TABLE.replace(";\n", ";30.11.2026\n"))
     folder, key = office.folder, unlock(office.folder / KEY)
     take(office, day_file(tmp_path, date(2026, 11, 30)))
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     with monkeypatch.context() as patch:
         # The invoices are stored at 12 cents, but do not reach the ledger.
         patch.setattr("gridpact.community.actions.issuance.issue._make_task", lambda *_: 1 / 0)

@@ -25,9 +25,9 @@ from gridpact.community.actions.billing import CancelDocument
 from gridpact.community.actions.office_copy import ReplaceCopy
 from gridpact.community.actions.office_key import replace_key
 from gridpact.community.actions.payments import CreateBankFiles
+from gridpact.community.backups.targets.local_state import FOLDER, read_target_status
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.settings import PROFILE_FILE
-from gridpact.community.targets.local_state import FOLDER, read_target_status
 from gridpact.node.office_copy.store import GENERATION_DAYS, HEAD
 from gridpact.node.signer.keyfile import unlock
 

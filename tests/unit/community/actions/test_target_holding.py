@@ -32,10 +32,10 @@ from gridpact.community.actions.payments import (
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.reminders import Remind, SendReminders
 from gridpact.community.actions.succession.rehearsal import make_copy
+from gridpact.community.backups.targets.folder import FolderStorage
+from gridpact.community.backups.targets.store import TargetStore
+from gridpact.community.backups.targets.types import Target, TargetError
 from gridpact.community.office import KEY, Office
-from gridpact.community.targets.folder import FolderStorage
-from gridpact.community.targets.store import TargetStore
-from gridpact.community.targets.types import Target, TargetError
 from gridpact.community.views.office_copy import UNCONFIRMED, require_copied
 from gridpact.core.errors import StoreError
 from gridpact.core.text.translation import Message

@@ -26,11 +26,11 @@ from gridpact.community.actions.members import EraseMember
 from gridpact.community.actions.office_copy import ChooseTarget, ReplaceCopy
 from gridpact.community.actions.office_key import new_code, replace_key
 from gridpact.community.actions.payments import CreateBankFiles, WriteOff
-from gridpact.community.membership.directory import read_people
+from gridpact.community.backups.restore import MARK, read_restore
+from gridpact.community.backups.targets.local_state import FOLDER, read_choice
+from gridpact.community.backups.targets.types import Target
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
-from gridpact.community.restore import MARK, read_restore
-from gridpact.community.targets.local_state import FOLDER, read_choice
-from gridpact.community.targets.types import Target
 from gridpact.node.signer.keyfile import public_key, unlock
 
 

@@ -12,9 +12,10 @@ from tests.unit.community.banking.test_recognition import pack
 from gridpact.community.actions import bookings
 from gridpact.community.actions.imports import inbox
 from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
+from gridpact.community.backups.restore import mark_as_backup
 from gridpact.community.json_lists import write_list
-from gridpact.community.mailbox.state import read_state
-from gridpact.community.membership.directory import read_people
+from gridpact.community.mail.mailbox.state import read_state
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments import reconciliation
 from gridpact.community.payments.balances import entries_of
@@ -22,7 +23,6 @@ from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.readings.copies import erase_copies, list_remaining
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.readings.inbox import HELD, HeldFile, Reason, describe_held_days
-from gridpact.community.restore import mark_as_backup
 from gridpact.core.text.translation import DayRange
 
 OWN, BANK = "AT611904300234573201", "statements@bank.example"

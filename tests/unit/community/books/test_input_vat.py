@@ -28,9 +28,9 @@ from gridpact.community.actions.billing import CancelDocument
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
 from gridpact.community.actions.payments import RecordCashPayment, UndoBookings, WriteOff
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.reports import tabulate_vat
 from gridpact.community.views.books.result import compute_result
@@ -73,7 +73,7 @@ def start(bill_once, tmp_path, monkeypatch):
         move_clock(FEBRUARY)
         return books
 
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     return bill
 
 

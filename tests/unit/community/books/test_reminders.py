@@ -6,10 +6,10 @@ from email import message_from_bytes, policy
 from pathlib import Path
 
 import pytest
+from tests.unit.community.billing.test_mail import start  # noqa: F401 - a fixture
 from tests.unit.community.books.conftest import MEMBERS, build
-from tests.unit.community.periods.test_mail import start  # noqa: F401 - a fixture
 
-from gridpact.community.membership.preferences import Preferences, save_preferences
+from gridpact.community.members.preferences import Preferences, save_preferences
 
 
 def remind(community, *options):

@@ -3,9 +3,9 @@
 from datetime import date
 
 from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.membership.directory import read_people
+from gridpact.community.billing.trial_table import read_trial_table
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
-from gridpact.community.periods.trial_table import read_trial_table
 from gridpact.community.views.trial import _find_member
 
 

@@ -24,10 +24,10 @@ from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.close import close
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.energy.retained_sales import read_retained_sales, retain_sales
 from gridpact.community.views.member_export import export_member
 from gridpact.community.views.member_table import tabulate_members, write_csv

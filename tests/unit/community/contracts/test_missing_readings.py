@@ -11,8 +11,8 @@ from tests.support.seller_invoices import FIRST_DAY, LAST_DAYS, PERIOD, TABLE, w
 from gridpact import Community
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.readings import FillGaps, ImportReadings
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
 
 
@@ -44,7 +44,7 @@ def make_market(folder, *, without=None):
 )
 def test_its_energy_is_billed_when_the_readings_arrive(tmp_path, monkeypatch, column, fill):
     move_clock(date(2027, 1, 3))
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     complete, community, _ = make_market(tmp_path / "complete")
     community.apply(ClosePeriod(PERIOD))
     bens, adas = list_totals(complete.folder)

@@ -8,7 +8,7 @@ from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, writ
 
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.contracts.operator_allocation import describe_uncovered
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.node.signer.keyfile import unlock
 

@@ -20,7 +20,7 @@ from gridpact.community.contracts.clauses import list_clauses
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.contracts.proof import ATTACHMENT, prove_contract, verify_contract
 from gridpact.community.contracts.records import find_contract
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel.envelope import SALT_BYTES, open_payload

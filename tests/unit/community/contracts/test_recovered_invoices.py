@@ -9,10 +9,10 @@ from tests.support.seller_invoices import PERIOD, make_market
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.issuance.recovery import Recovery
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.node.signer.keyfile import unlock
 
@@ -29,7 +29,7 @@ def read_money(folder):
 
 
 def test_the_invoices_of_each_seller_are_recovered_and_owed_once(tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     office = make_market(tmp_path)
     folder, key = office.folder, unlock(office.folder / KEY)
     older = {name: (folder / name).read_bytes() for name in (DATABASE, REVISION)}

@@ -29,13 +29,13 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, preview
+from gridpact.community.backups.restore import confirm_restore, mark_as_backup
+from gridpact.community.billing.issue_log import DOCUMENTS, Numbering, read_bills
+from gridpact.community.billing.mail import compose_body, letters_of
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.office import KEY, Office
-from gridpact.community.periods.issue_log import DOCUMENTS, Numbering, read_bills
-from gridpact.community.periods.mail import compose_body, letters_of
-from gridpact.community.restore import confirm_restore, mark_as_backup
 from gridpact.community.views.verification import verify_document
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel.archive import archive_key

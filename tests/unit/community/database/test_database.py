@@ -11,13 +11,13 @@ import pytest
 from tests.released.recordings import copy_private
 from tests.support.community_folder import BEN, FIRST, TABLE, day_file, join, take
 
+from gridpact.community.billing.issue_log import read_bills, read_closed_bills
 from gridpact.community.database import connection
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.invoices import insert_bill
-from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.members.directory import read_people, write_people
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items, batches_of, payments_of
-from gridpact.community.periods.issue_log import read_bills, read_closed_bills
 from gridpact.core.errors import InputError
 
 RELEASED = Path(__file__).parents[3] / "released/583b1d35/community/sonnfeld"

@@ -8,15 +8,15 @@ from pathlib import Path
 import pytest
 from tests.released.recordings import PASSPHRASE, copy_private
 
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.keys import replace_member_key
-from gridpact.community.office import KEY, Office
-from gridpact.community.payments.balances import account_items
-from gridpact.community.periods.issue_log import (
+from gridpact.community.billing.issue_log import (
     issued_documents,
     list_unreplaced,
     read_closed_bills,
 )
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.keys import replace_member_key
+from gridpact.community.office import KEY, Office
+from gridpact.community.payments.balances import account_items
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock

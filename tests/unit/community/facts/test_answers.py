@@ -14,12 +14,12 @@ from tests.support.tariff_settings import edit_settings
 from gridpact import Community
 from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.differences import AnswerDifferences
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.answers import LEAVE, Answer, insert_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import read_period_facts, save_period_facts
 from gridpact.community.facts.kinds import KINDS
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.views.timeline_questions import list_open_differences
 
@@ -94,7 +94,7 @@ def write_table(price="", group="full", status="private"):
 def edited(tmp_path_factory):
     """November is invoiced and has ended, and then a fact of each kind has changed."""
     with clock_at(date(2027, 2, 3)), pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+        patch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
         home = tmp_path_factory.mktemp("facts")
         folder = new_office(home, write_table()).folder
         text = (folder / SETTINGS).read_text("utf-8")

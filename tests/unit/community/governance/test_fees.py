@@ -12,9 +12,9 @@ from tests.unit.apps.web.office_client import clicking, words_of
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.settings_file import edit_settings, parse_settings
+from gridpact.community.billing.agreed_fees import build_fee_table, read_fee_table
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.periods.agreed_fees import build_fee_table, read_fee_table
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.corrections import list_differences, list_waiting_rows
 from gridpact.core.errors import InputError
 

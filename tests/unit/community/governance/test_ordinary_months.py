@@ -34,7 +34,7 @@ ZEV = {("prices", "grid_import"): 25, ("prices", "grid_export"): 6, ("netting",)
 
 @pytest.fixture(autouse=True)
 def no_pdfs(monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
 
 def configure(partners, changes):

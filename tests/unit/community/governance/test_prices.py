@@ -37,7 +37,7 @@ NOON = {"hours": "10:00-14:00", "shared": {JULY: 8}, "delivered": 7}
 
 @pytest.fixture
 def partners(tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     partners = found_sharing(tmp_path, witness="", table=TABLE)
     run("community", "import", partners.office, day_file(tmp_path, JUNE, ben=True))
     return partners

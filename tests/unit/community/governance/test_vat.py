@@ -20,8 +20,8 @@ from tests.unit.community.governance.test_fees import (
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.settings_file import parse_settings
+from gridpact.community.billing.agreed_vat import build_vat_table
 from gridpact.community.office import MARKET, Office
-from gridpact.community.periods.agreed_vat import build_vat_table
 from gridpact.ledger.limits.types import BookingHistory
 from gridpact.ledger.oversight.types import NoticeKind, list_notices
 from gridpact.ledger.policy.oversight import VatRate, get_vat
@@ -31,7 +31,7 @@ VAT = ("vat",)
 
 @pytest.fixture(autouse=True)
 def no_pdfs(monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
 
 def list_levels(folder):

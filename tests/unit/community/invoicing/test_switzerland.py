@@ -22,12 +22,12 @@ from gridpact import Community
 from gridpact.community.actions.bookings import book, list_unmatched
 from gridpact.community.actions.issuance.close import preview_closed_bills
 from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.billing.tax_checks import check_taxes
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.qr_bill import is_qr_iban, make_qr_bill, split_street
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.statement_balances import list_discrepancies
-from gridpact.community.periods.tax_checks import check_taxes
 from gridpact.community.views.books.letters import compose_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.records import read_records

@@ -27,7 +27,7 @@ from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.tax_profile import PROFILES, get_local_rules, read_profile
 from gridpact.community.invoicing.tax_rules import Requirement
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
 from gridpact.community.settings import PROFILE_FILE

@@ -25,7 +25,7 @@ def july_folder(june_folder, tmp_path_factory):
     """Ada has 2026-0001 and -0004, Sun -0002 and -0005, and Ben -0003 and -0006."""
     office = Office.open(shutil.copytree(june_folder, tmp_path_factory.mktemp("july") / "c"))
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+        patch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
         close_month(office, 7)
     return office.folder
 

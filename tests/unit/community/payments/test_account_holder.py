@@ -7,8 +7,8 @@ import msgspec
 from tests.support.sepa_office import ADA_IBAN, TABLE, Run, build_office, close_month, configure
 from tests.unit.community.invoicing.test_pdf import text_of
 
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.invoicing.factur_x import write_xml
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.pdf import Letter, Transfer, write_pdf
 from gridpact.core.text.translation import Message
 
@@ -17,7 +17,7 @@ HOLDER = "Verein Sonnenstrom"
 
 def test_documents_letters_and_bank_files_name_the_holder(tmp_path):
     office = build_office(tmp_path, TABLE.replace(f"{ADA_IBAN};M-1;10.01.2026", ";;"))
-    with patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF"):
+    with patch("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF"):
         close_month(office, 6)
     office = configure(office, account_holder=f'"{HOLDER}"')
     path = close_month(office, 7)[0]

@@ -36,6 +36,8 @@ from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.payments import ConfirmRefunds, CreateBankFiles, WriteOff
 from gridpact.community.actions.reminders import Remind
 from gridpact.community.banking import BankRow, Payment
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.billing.mail import compose_body
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.year_lock import save_locked_year
 from gridpact.community.invoicing.factur_x import write_xml
@@ -45,8 +47,6 @@ from gridpact.community.payments import write_offs
 from gridpact.community.payments.balances import account_items, unconfirmed_refunds
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.cash import record_cash_payment
-from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.periods.mail import compose_body
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
@@ -79,7 +79,7 @@ def copy_and_close(parent, folder, table_changes, settings):
 
 @pytest.fixture
 def close_june(folder, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
     def close(*table_changes, **settings):
         return copy_office(copy_and_close, tmp_path, folder, table_changes, tuple(settings.items()))
@@ -375,7 +375,7 @@ def test_a_small_amount_is_paid_with_the_next_document_even_if_that_is_replaced(
 
 
 def test_a_payout_does_not_wait_for_a_debit_that_the_office_sends_late(tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     table = TABLE.replace(f"{SUN_IBAN};;", f"{SUN_IBAN};M-2;11.01.2026")
     close_month(office := configure(build_office(tmp_path, table), fee_per_month=0.6), 6)
     cents, codes = plan(office, SUN, date(2026, 7, 20))

@@ -25,7 +25,7 @@ INVOICE, CREDIT = "invoice", "self_billed"
 def office(tmp_path_factory):
     """The minimum is 5.00. Ada carries 0.66 after a set-off, Ben 0.01, and Sun a credit of 1.60."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+        patch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
         office = configure(build_office(tmp_path_factory.mktemp("carried")), minimum_amount=5)
         close_month(office := set_opening(office, "Ada Moser;-0.30"), 6)
     pay(office, BEN, 95)

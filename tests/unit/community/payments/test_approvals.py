@@ -26,10 +26,10 @@ from gridpact.apps.web.office.billing.run_watcher import RunWatcher
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.founding import Founding
 from gridpact.community.actions.payments import WriteOff
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import entries_of
 from gridpact.community.payments.other_items import read_opening_balances
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.policy.office import get_limit_nano
 from gridpact.node.signer.keyfile import unlock

@@ -19,13 +19,13 @@ from gridpact.community.actions.payments import BookPayments, CreateBankFiles, W
 from gridpact.community.actions.reminders import Remind, SendReminders
 from gridpact.community.actions.requests import Request
 from gridpact.community.banking import BatchItem, batch_of
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.office import Office
 from gridpact.community.payments import batches
 from gridpact.community.payments.balances import account_items, batches_of, dues
 from gridpact.community.payments.batches import take_back
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.finances import read_finances
 from gridpact.community.views.open_amounts import list_debts
 from gridpact.community.views.snapshot import CommunitySource

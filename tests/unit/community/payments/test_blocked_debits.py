@@ -10,9 +10,9 @@ from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.banking import BankRow
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY
 from gridpact.community.payments.reconciliation import Reconciliation
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.node.signer.keyfile import unlock
 
 

@@ -197,7 +197,7 @@ def test_a_write_off_takes_what_is_open_and_undoing_returns_the_earlier_entries(
 def test_only_a_remainder_of_a_cancelled_invoice_and_nothing_at_the_bank_is_written_off(
     june, monkeypatch
 ):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     store_payments(june, (ADA_JUNE, 100), (BEN_JUNE, 101), (SUN_JUNE, -100))
     for reference in (ADA_JUNE, BEN_JUNE):
         cancel(june, reference, key_of(june), date(2026, 7, 18))

@@ -26,6 +26,7 @@ from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.bookings import confirm_refunds
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.banking import BankRow, Payment
 from gridpact.community.database.bank import import_payments
 from gridpact.community.database.connection import read_database, write_database
@@ -34,7 +35,6 @@ from gridpact.community.payments.balances import account_items, dues, entries_of
 from gridpact.community.payments.batches import files_for_bank, prepare
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
-from gridpact.community.restore import confirm_restore
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.node import audit_ledger

@@ -21,7 +21,7 @@ from gridpact.node.signer.keyfile import unlock
 
 @pytest.fixture
 def restored(june, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     return Office.open(shutil.copytree(june.folder, tmp_path / "restored"))
 
 

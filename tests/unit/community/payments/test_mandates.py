@@ -20,14 +20,14 @@ from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.returns import EnterReturnReason
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.versions import read_version
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import batches_of, entries_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.debit_history import DebitHistory
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

@@ -30,7 +30,7 @@ from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions
 from gridpact.community.invoicing import Mandate
-from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.members.directory import read_people, write_people
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, batches_of
 from gridpact.community.payments.batches import files_for_bank

@@ -51,7 +51,7 @@ NOW = datetime(2026, 8, 3, 9, tzinfo=UTC)
 
 @pytest.fixture(autouse=True)
 def no_pdfs(monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
 
 def plan_after(office, sent, now=NOW, **options):

@@ -24,6 +24,7 @@ from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.banking import Payment
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.bank import State
 from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
@@ -34,7 +35,6 @@ from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.direct import mark_paid, read_direct_items, unmark_paid
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.write_offs import write_off
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.records import read_records

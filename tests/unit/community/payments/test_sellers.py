@@ -11,7 +11,7 @@ from tests.unit.community.payments.test_accounts import euros, list_problems, pa
 from gridpact.community.actions.bookings import book, confirm_refunds
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.database.sales import make_sales_reference
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import account_items, unconfirmed_refunds
 from gridpact.community.payments.batches import files_for_bank, prepare
@@ -51,7 +51,7 @@ def test_proceeds_wait_until_they_reach_the_minimum_or_are_released(market):
 
 
 def test_a_seller_is_not_paid_the_money_that_is_on_its_way_back_to_a_buyer(market, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     debit = Run(market, 12, 4).entries()
     book_entries(market, "2026-12-17", debit, today=LATER)
     import_all(market, Ada=0.5)

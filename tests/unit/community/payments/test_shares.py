@@ -28,15 +28,15 @@ from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.payments import WriteOff
 from gridpact.community.actions.reminder_letters import issue_reminders
 from gridpact.community.actions.shares import SetShares
+from gridpact.community.billing.issue_log import list_own_documents
 from gridpact.community.database.journal import Account
 from gridpact.community.database.shares import make_share_reference
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import dues, entries_of
 from gridpact.community.payments.cash import record_cash_payment
-from gridpact.community.periods.issue_log import list_own_documents
 from gridpact.community.views.books.accountant.bookings import list_bookings
 from gridpact.community.views.books.accountant.numbering import number_bookings
 from gridpact.community.views.books.accountant.table import parse_table, read_chart
@@ -69,7 +69,7 @@ def template(tmp_path_factory):
 
 @pytest.fixture
 def office(template, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     return Office.open(shutil.copytree(template, tmp_path / "c"))
 
 

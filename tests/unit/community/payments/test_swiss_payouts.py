@@ -33,7 +33,7 @@ PRODUCERS = MEMBERS.replace("Verbrauch;;;Hitzkirch;;;", f"Erzeugung;;;Hitzkirch;
 
 @pytest.fixture(autouse=True)
 def without_pdfs(monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
 
 def close_with_payout(folder):

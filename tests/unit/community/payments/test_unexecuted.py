@@ -97,7 +97,7 @@ def test_an_earlier_transfer_with_the_reference_as_its_id_settles_no_debit(june)
 
 
 def test_an_amendment_is_repeated(june, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     book_entries(june, DUE, Run(june, 7, 3).entries())
     edit_members(june, (BEN_IBAN, NEW_IBAN))
     close_month(june, 7)

@@ -34,7 +34,7 @@ COLLECTION, PAYOUT = "2026-07-03-0900-collection.xml", "2026-07-03-0900-payout.x
 
 @pytest.fixture(autouse=True)
 def _skip_pdfs(monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
 
 def replace_documents(office, *numbers):

@@ -9,7 +9,7 @@ import pytest
 from tests.support.community_folder import FIRST, SUN, day_file, new_office, take
 
 from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.membership.table import read_members
+from gridpact.community.members.table import read_members
 from gridpact.community.readings.amounts import (
     CONSUMPTION,
     FEED_IN,

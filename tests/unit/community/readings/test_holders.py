@@ -13,10 +13,10 @@ from tests.support.community_folder import ADA, BEN, SUN, TODAY, day_file, join,
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.registration.update import update_of
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.directory import read_people, write_people
+from gridpact.community.members.directory import read_people, write_people
 from gridpact.community.office import KEY, LEDGER, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.staleness import find_stale_days
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill

@@ -9,8 +9,8 @@ from tests.support.community_folder import ADA, FIRST, SUN, bill, new_office, ta
 
 from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.terms import point_id
 from gridpact.community.office import KEY
 from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import InputError

@@ -29,9 +29,9 @@ from gridpact.community.actions.types import Session
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.members import erase_member
 from gridpact.community.member_types import Holding, Member
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.sites import Site
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.sites import Site
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.tariffs.fees import Fee, charge_fees
 from gridpact.community.views.books.records import separate_untaxed

@@ -14,7 +14,7 @@ from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.member_types import Holding
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind

@@ -14,7 +14,7 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.ledger_days import member_day, settled_windows
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.readings.settlement import plan_settlement, repriced_days
 from gridpact.core.errors import InputError

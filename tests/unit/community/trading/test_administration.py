@@ -13,10 +13,10 @@ from tests.support.trading_community import TABLE, admit, day, day_file, found, 
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.meter.settings import read_device
-from gridpact.community import ledger_cache
 from gridpact.community import office as office_module
 from gridpact.community.actions import voting
 from gridpact.community.actions.office_key import replace_key
+from gridpact.community.ledger import cache as ledger_cache
 from gridpact.community.office import Office
 from gridpact.core.errors import StoreError
 from gridpact.core.model import Party, SlotState

@@ -33,16 +33,16 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.community import clock
 from gridpact.community.actions.issuance.close import preview
+from gridpact.community.billing.daily_energy import read_days
+from gridpact.community.billing.drafts import note_estimates
+from gridpact.community.billing.mail import letters_of, send_letters
 from gridpact.community.invoicing.labels import REHEARSAL
 from gridpact.community.ledger_days import member_day
-from gridpact.community.mail_server import Mailer
-from gridpact.community.membership.directory import read_people
+from gridpact.community.mail.server import Mailer
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import files_for_bank
-from gridpact.community.periods.billing import note_estimates
-from gridpact.community.periods.daily_energy import read_days
-from gridpact.community.periods.mail import letters_of, send_letters
 from gridpact.community.settings import Mail
 from gridpact.community.trading.market_days import explain_open_days, plan_day_billing
 from gridpact.community.views.books.cash_report import compute_cash_report

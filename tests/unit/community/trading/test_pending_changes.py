@@ -5,8 +5,8 @@ from unittest.mock import patch
 import pytest
 from tests.support.trading_community import found
 
-from gridpact.community import ledger_cache
-from gridpact.community.membership.directory import read_people
+from gridpact.community.ledger import cache as ledger_cache
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY
 from gridpact.community.trading.meters import issue_device_key
 from gridpact.node.client.outages import NodeDownError, Outage, explain_outage

@@ -8,8 +8,8 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
 from gridpact.community.actions.registration.editing import plan_edit, plan_refresh
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import format_member
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.core.model import Side, Verdict

@@ -11,8 +11,8 @@ from tests.support.trading_community import TABLE, admit, day, day_file, init, r
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.actions.settings_file import read_settings_text, save_settings
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, MARKET, SETTINGS, Office, Task
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.readings.staleness import simulate
 from gridpact.core.errors import InputError
 from gridpact.ledger.app.transaction_types import rules_of

@@ -15,7 +15,7 @@ from tests.support.witnessed_office import WITNESS, Witnessed, found_witnessed
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.governance.test_fees import configure
-from tests.unit.community.test_pseudonyms import move_onto_validators
+from tests.unit.community.members.test_pseudonyms import move_onto_validators
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
@@ -25,7 +25,7 @@ from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.pseudonyms import Pseudonyms, save_pseudonyms
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.community.office import KEY, Office
 from gridpact.community.views.monthly_run import list_open_periods
 from gridpact.community.views.periods import State
@@ -42,7 +42,7 @@ NOVEMBER, UNCONFIRMED = "2026-11", {"readings_unconfirmed"}
 
 @pytest.fixture(autouse=True, scope="module")
 def no_pdfs():
-    with patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF"):
+    with patch("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF"):
         yield
 
 

@@ -23,7 +23,7 @@ from gridpact import Community
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.data.device_store import Devices
 from gridpact.apps.web.passwords import find_invited
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.views.devices.comparison import compare_device, compare_devices
 from gridpact.community.views.devices.readings import FILE

@@ -11,9 +11,10 @@ from pathlib import Path
 import pytest
 from tests.unit.community.invoicing.test_switzerland import INVOICE
 
+from gridpact.community.billing import drafts as billing
+from gridpact.community.billing import market_notes, market_rows, office_rows, shared_rows
 from gridpact.community.invoicing.tax_profile import PROFILES, read_profile
 from gridpact.community.invoicing.types import Adjustment, Vat
-from gridpact.community.periods import billing, market_notes, market_rows, office_rows, shared_rows
 from gridpact.community.views import document_texts
 from gridpact.community.views.document_texts import translate_document
 from gridpact.core.text.translation import DayRange, Energy, Message, Money, Translator

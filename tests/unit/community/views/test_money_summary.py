@@ -35,9 +35,9 @@ from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.actions.payments import RecordCashPayment, WriteOff
 from gridpact.community.actions.supplier_prices import SetSupplierPrices
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.office import LEDGER, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.energy.service import History
 from gridpact.community.views.member_export import export_member
 from gridpact.community.views.snapshot import CommunitySource

@@ -24,7 +24,7 @@ from tests.support.exchange_report import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.periods.billing import Prices
+from gridpact.community.billing.drafts import Prices
 from gridpact.community.views.preview import Preview, preview
 from gridpact.community.views.preview_pages import write_pages
 from gridpact.core.errors import InputError

@@ -28,7 +28,7 @@ from gridpact.community.actions.members import ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.database.answers import read_answers
-from gridpact.community.membership.table import read_members
+from gridpact.community.members.table import read_members
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.questions import check_questions, list_plain_questions
 from gridpact.core.errors import InputError

@@ -28,10 +28,10 @@ from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.readings import ImportReadings
 from gridpact.community.actions.shares import SetShares
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.opening_balances import make_account_reference
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.payments.balances import dues, read_all_batches
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.questions import check_questions, list_plain_questions
 
 PROSUMER = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nAda Moser;{SUN};Erzeugung\n"
@@ -41,7 +41,7 @@ PLANT_IBANS = SUN_IBAN, "DE89370400440532013000", "DE02120300000000202051"
 
 @pytest.fixture(autouse=True)
 def skip_pdfs(monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
 
 
 def list_ids(office):

@@ -7,7 +7,7 @@ from tests.support.trading_community import run
 from tests.support.witnessed_office import Witnessed, found_witnessed
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.ledger.days.checks import Reason
 
 LIES = dict.fromkeys(("m1", "m2"), Reason.DIFFERENT) | {"m4": Reason.NOT_IN_FILES}
@@ -20,7 +20,7 @@ def list_amounts(consortium):
 
 @pytest.mark.parametrize("wait", ["files", "1d"], ids=["slots-wait", "wait-has-passed"])
 def test_a_month_waits_for_the_release_and_then_equals_its_honest_twin(tmp_path, monkeypatch, wait):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     (parent := tmp_path / "honest").mkdir()
     honest = found_witnessed(parent, "--term", f"wait={wait}")
     honest.trade(31)

@@ -8,7 +8,7 @@ from tests.support.node_runs import advance, at, count_verdicts, read_phase, rea
 from tests.support.trading_community import found
 from tests.support.two_seats import STANDBY, found_stepped_consortium, sign_as
 
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Phase, Side, SlotState, Verdict
 from gridpact.ledger.rules.keys import slot_key

@@ -35,9 +35,9 @@ from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
 from gridpact.apps.sites.folder import open_site
-from gridpact.community.agents import open_author
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET
+from gridpact.community.trading.agents import open_author
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.model import Side, SlotOrders, SlotState, Verdict
 from gridpact.ledger.rules.keys import position_key, slot_key

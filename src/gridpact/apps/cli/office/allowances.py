@@ -114,7 +114,7 @@ def _list_rows(
     folder: Path, view: LedgerView, scheme: SchemeSummary, member: str
 ) -> list[tuple[str, str, Position]]:
     """Return id, name and figures: of one member in all cycles, or of all in the latest two."""
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.office import SETTINGS
     from gridpact.community.views.allowances import read_position
 

@@ -78,9 +78,9 @@ def confirm_restore(
     """
     from gridpact.apps.web.restored_accounts import end_restored_access
     from gridpact.community.actions.settings import ConfirmRestore
+    from gridpact.community.billing.issue_log import Numbering
     from gridpact.community.invoicing.references import parse_issuer
     from gridpact.community.modes.lookup import get_mode
-    from gridpact.community.periods.issue_log import Numbering
 
     output = JsonOutput(command, as_json)
     runner, action = Runner(command, folder), ConfirmRestore(last_number, no_lost_cancellations)

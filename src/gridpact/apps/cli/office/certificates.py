@@ -37,7 +37,7 @@ def certificates(
 
     Example: `gridpact community certificates sonnfeld "Ada Moser" --statement ada.json`
     """
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.views.certificates import has_certificates, read_certificates
 
     office, people = open_office(folder), read_people(folder)

@@ -224,7 +224,7 @@ def pdf(
     Example: `gridpact community contract pdf roof m1.2`
     """
     from gridpact.community.contracts.pdf import render_contract
-    from gridpact.community.membership.directory import read_people
+    from gridpact.community.members.directory import read_people
 
     office = _require_contracts(open_office(folder))
     record = _find_row(office, contract_id).contract
@@ -242,7 +242,7 @@ def export(
 
     Example: `gridpact community contract export roof --out shares.xlsx`
     """
-    from gridpact.community.membership.directory import read_people
+    from gridpact.community.members.directory import read_people
     from gridpact.community.views.books.tables import format_table, write_csv, write_workbook
     from gridpact.community.views.contracts.grid_export import tabulate_shares
     from gridpact.core.text.translation import Translator
@@ -262,8 +262,8 @@ def export(
 
 def _sign(runner: Runner, person: Person, step: Callable[..., SupplyContract]) -> SupplyContract:
     """Sign a contract action in a member's name, and notify the other party by e-mail."""
-    from gridpact.community import mail_password
     from gridpact.community.actions.contracts import SignContractStep
+    from gridpact.community.mail import password as mail_password
 
     session, office = runner.session, runner.office
     session.read_mail_password = lambda: (
@@ -285,14 +285,14 @@ def _require_contracts(office: Office) -> Office:
 
 
 def _find_member(office: Office, name: str, where: str) -> Person:
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
 
     return person_named(read_people(office.folder), name, where)
 
 
 def _list_rows(office: Office) -> list[ContractRow]:
     from gridpact.community.contracts.listing import list_contract_rows
-    from gridpact.community.membership.directory import read_people
+    from gridpact.community.members.directory import read_people
 
     return list_contract_rows(office, read_people(office.folder), clock.today(office))
 

@@ -32,7 +32,7 @@ def vote(
     Example: `gridpact community vote sonnfeld "Ada Moser" --back stadtwerke`
     """
     from gridpact.community.actions.elections import CastVote
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.views.elections import read_vote
 
     is_change = back is not None or ballot is not None

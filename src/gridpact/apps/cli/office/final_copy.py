@@ -40,7 +40,7 @@ def copy_afterwards(folder: Path, reported: Sequence[Finding] = ()) -> Iterator[
 
 def _stamp_failure(folder: Path) -> tuple[int, int] | None:
     """Return a value that changes with each failed attempt to copy, and None after a success."""
-    from gridpact.community.targets.local_state import FAILURE, FOLDER
+    from gridpact.community.backups.targets.local_state import FAILURE, FOLDER
 
     try:
         status = (folder / FOLDER / FAILURE).stat()
@@ -50,7 +50,7 @@ def _stamp_failure(folder: Path) -> tuple[int, int] | None:
 
 
 def _finish(folder: Path, *, may_wait: bool) -> list[Finding]:
-    from gridpact.community.targets.local_state import read_choice
+    from gridpact.community.backups.targets.local_state import read_choice
 
     if not folder.is_dir() or read_choice(folder) is None:
         return []

@@ -33,8 +33,8 @@ def instruct(
     Example: `gridpact community instruct sonnfeld "Ada Moser" --set sell_above=12`
     """
     from gridpact.community.actions.member_devices import ReplaceInstructions
-    from gridpact.community.agents import read_instructions
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
+    from gridpact.community.trading.agents import read_instructions
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json) if changes or file else None
     office = runner.office if runner else open_office(folder)

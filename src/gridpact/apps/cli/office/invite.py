@@ -51,7 +51,7 @@ def invite(
     from gridpact.apps.web.validator_invitations import invite as invite_party
     from gridpact.community.actions.access_log import log_access_change
     from gridpact.community.actions.requests import Request, get_system_user
-    from gridpact.community.membership.directory import read_people
+    from gridpact.community.members.directory import read_people
     from gridpact.community.office import SETTINGS, command_line
     from gridpact.core.errors import InputError, Problem
     from gridpact.node.candidacy import require_joined

@@ -36,7 +36,7 @@ class JsonOutput:
     def print_documents(self, office: Office, numbers: Collection[str], **values: object) -> None:
         """With `--json`, print the values and the invoices that have the given numbers."""
         from gridpact.community import clock
-        from gridpact.community.periods.issue_log import issued_documents
+        from gridpact.community.billing.issue_log import issued_documents
         from gridpact.community.views.books.invoice_list import list_invoices
         from gridpact.community.views.books.records import read_records
 

@@ -112,8 +112,8 @@ def _replace_office_key(
 def _warn_of_old_code(folder: Path) -> None:
     """Say which generations on the target the new recovery code does not open."""
     from gridpact.community.actions.backups.target_copier import update_target
+    from gridpact.community.backups.targets.local_state import read_target_status
     from gridpact.community.office import command_line
-    from gridpact.community.targets.local_state import read_target_status
     from gridpact.community.views.office_copy import read_partner_status
     from gridpact.node.office_copy.store import GENERATION_DAYS
 
@@ -133,7 +133,7 @@ def _warn_of_old_code(folder: Path) -> None:
 
 def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -> None:
     from gridpact.community.actions.member_devices import ReplaceMemberKey
-    from gridpact.community.membership.keys import (
+    from gridpact.community.members.keys import (
         is_key_pending,
         is_key_suspended,
         needs_key_approval,
@@ -186,7 +186,7 @@ def approve(
 
 def _read_key(text: str, where: str) -> bytes:
     """Read a public key from its hexadecimal digits, or from the file that has the key."""
-    from gridpact.community.membership.keys import parse_public_key
+    from gridpact.community.members.keys import parse_public_key
     from gridpact.node.signer.keyfile import public_key
 
     hint = Problem(where, "give 64 hexadecimal digits, or the file that has the key")

@@ -44,7 +44,7 @@ def members(
     Example: `gridpact community members sonnfeld members.xlsx`
     """
     from gridpact.community.actions.members import ImportMembers
-    from gridpact.community.restore import is_restored
+    from gridpact.community.backups.restore import is_restored
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)

@@ -79,7 +79,7 @@ def supplier(
     """
     from gridpact.community.actions.supplier_prices import SetSupplierPrices
     from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.tariffs.prices import cents_text
 
     runner = Runner(command, folder, quiet=as_json)

@@ -30,8 +30,8 @@ def run(
     Example: `gridpact community run sonnfeld 2026-11 --password-file mail.txt`
     """
     from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
+    from gridpact.community.billing.run_log import read_runs
     from gridpact.community.payments.balances import FOLDER, batches_of
-    from gridpact.community.periods.run_log import read_runs
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)

@@ -283,8 +283,8 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
 
 
 def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[str]:
+    from gridpact.community.billing.issue_log import issued_documents
     from gridpact.community.modes.lookup import get_mode
-    from gridpact.community.periods.issue_log import issued_documents
     from gridpact.core.text.amounts import counted
 
     if not destination.founding.mode.has_market:

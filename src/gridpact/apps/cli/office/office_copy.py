@@ -17,8 +17,8 @@ from gridpact.apps.cli.output import EXIT_FAILED_CHECK, progress_bar
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from gridpact.community.backups.targets.types import Target
     from gridpact.community.findings import Finding
-    from gridpact.community.targets.types import Target
 
 
 def copy(
@@ -64,7 +64,7 @@ def copy(
 
     Example: `gridpact community copy sonnfeld --to /media/usb`, `gridpact community copy sonnfeld`
     """
-    from gridpact.community.targets.local_state import read_target_status
+    from gridpact.community.backups.targets.local_state import read_target_status
     from gridpact.community.views.office_copy import check_damage, check_target
     from gridpact.node.candidacy import require_started
 
@@ -170,7 +170,7 @@ def _repair(folder: Path, passphrase_file: Path | None) -> list[str]:
 def _extract(folder: Path, out: Path, passphrase_file: Path | None, *, recover: bool) -> list[str]:
     from gridpact.apps.cli.office.restore import require_new_folder
     from gridpact.community.actions.backups.restoration import extract_target
-    from gridpact.community.targets.local_state import read_choice
+    from gridpact.community.backups.targets.local_state import read_choice
     from gridpact.community.views.office_copy import read_partner_status
 
     if (choice := read_choice(folder)) is None or read_partner_status(folder) is not None:
@@ -185,9 +185,9 @@ def _extract(folder: Path, out: Path, passphrase_file: Path | None, *, recover: 
 def _update(folder: Path, *, quiet: bool) -> list[str]:
     from gridpact.community.actions.backups.copier import rename_free_files
     from gridpact.community.actions.backups.target_copier import update_target
+    from gridpact.community.backups.targets.local_state import read_choice
     from gridpact.community.payments.balances import FOLDER
     from gridpact.community.payments.held_files import HELD
-    from gridpact.community.targets.local_state import read_choice
     from gridpact.community.views.office_copy import list_held_back, read_partner_status
     from gridpact.operations.doctor.removal import detect_removal
 

@@ -79,8 +79,8 @@ def try_(
 
     Example: `gridpact community try members.xlsx report.xlsx --price 0.12`
     """
+    from gridpact.community.billing.drafts import Prices
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
-    from gridpact.community.periods.billing import Prices
     from gridpact.community.views.preview import preview
     from gridpact.community.views.preview_pages import list_page_names, write_pages
 
@@ -122,7 +122,7 @@ def try_(
 
 
 def _price(option: str, text: str, profile: TaxProfile) -> int:
-    from gridpact.community.membership.cells import parse_price
+    from gridpact.community.members.cells import parse_price
 
     result = parse_price(text, profile=profile)
     if result is None:

@@ -81,9 +81,9 @@ def remind(
 def _print_letters(
     office: Office, records: Records, letters: list[Reminder], dry_run: bool
 ) -> None:
-    from gridpact.community.mail_server import address_of
+    from gridpact.community.billing.mail import list_paper_members
+    from gridpact.community.mail.server import address_of
     from gridpact.community.payments.balances import booked_until
-    from gridpact.community.periods.mail import list_paper_members
     from gridpact.community.views.books.letters import name_reminder
     from gridpact.community.views.reminders import path_of
     from gridpact.core.text.translation import Translator

@@ -60,8 +60,8 @@ def restore(
     Example: `gridpact community restore sonnfeld /media/usb`
     """
     from gridpact.apps.web.restored_accounts import end_restored_access
-    from gridpact.community.restore import read_restore
-    from gridpact.community.targets.local_state import read_choice
+    from gridpact.community.backups.restore import read_restore
+    from gridpact.community.backups.targets.local_state import read_choice
 
     output = JsonOutput(command, as_json)
     require_new_folder(folder)
@@ -135,8 +135,8 @@ def _find_backup(source: str) -> Path | None:
     """Return the backup that a source names, or None for a target; raise InputError for neither."""
     import os
 
+    from gridpact.community.backups.targets.store import is_copy_folder
     from gridpact.community.office import SETTINGS
-    from gridpact.community.targets.store import is_copy_folder
 
     if "://" in source:
         return None
@@ -158,8 +158,8 @@ def _print_findings(findings: Iterable[Finding]) -> None:
 
 
 def _list_next_steps(restoration: Restoration, *, is_confirmed: bool) -> Iterator[str]:
+    from gridpact.community.backups.restore import ENDED_ACCESS
     from gridpact.community.office import KEY, command_line
-    from gridpact.community.restore import ENDED_ACCESS
     from gridpact.community.views.office_copy import read_status
     from gridpact.node.signer.keyfile import is_sealed
 

@@ -20,7 +20,7 @@ def schedule(
 
     Example: `gridpact community schedule sonnfeld "Ada Moser"`
     """
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.office import LEDGER
     from gridpact.operations.agents.contract import list_schedule, require_schedule
     from gridpact.operations.view import read_ledger

@@ -37,7 +37,7 @@ def standing(
 
     Example: `gridpact community standing sonnfeld "Sun GmbH"`
     """
-    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.office import LEDGER
     from gridpact.community.views.standing import read_standing
     from gridpact.operations.view import read_ledger

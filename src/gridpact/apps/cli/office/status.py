@@ -46,19 +46,19 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
 
 def _print_state(snapshot: Snapshot) -> None:
     from gridpact.community.actions.payments import check_unmatched_entries
+    from gridpact.community.backups.restore import read_restore
+    from gridpact.community.billing.issue_log import read_closed_bills
     from gridpact.community.demo_guard import is_demo
-    from gridpact.community.mailbox.state import check_mailbox, describe_ignored, read_state
-    from gridpact.community.membership.keys import holds_own_key
+    from gridpact.community.mail.mailbox.state import check_mailbox, describe_ignored, read_state
+    from gridpact.community.members.keys import holds_own_key
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.office import command_line
     from gridpact.community.payments.balance_report import open_lines
-    from gridpact.community.periods.issue_log import read_closed_bills
     from gridpact.community.readings.cancellations import describe_cancelled
     from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
     from gridpact.community.readings.inbox import describe_held, list_held
     from gridpact.community.readings.quality import find_marks
     from gridpact.community.readings.silent_plants import check_plants
-    from gridpact.community.restore import read_restore
     from gridpact.community.views.anchoring import check_anchors
     from gridpact.community.views.checks import check_statements
     from gridpact.community.views.eda import check_points

@@ -11,7 +11,7 @@ from gridpact.apps.cli.office.commands import ask
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from gridpact.community.targets.types import Target
+    from gridpact.community.backups.targets.types import Target
 
 COPY_PASSWORD = "GRIDPACT_COPY_PASSWORD"  # noqa: S105 (the name of a variable)
 
@@ -22,7 +22,7 @@ def read_target(address: str) -> Target:
     Raises:
         InputError: the address is invalid, or the login is incomplete.
     """
-    from gridpact.community.targets.types import parse_target
+    from gridpact.community.backups.targets.types import parse_target
 
     # An empty address, as from an unset variable, must not mean the working directory.
     if (address := address.strip()) and "://" not in address:

@@ -381,7 +381,7 @@ def _load_state(ledger: Path) -> tuple[Rules, Draft]:
 
 
 def _read_state(store: LedgerStore, *, with_archive: bool = False) -> tuple[Rules, Draft]:
-    from gridpact.community.ledger_disk import MEMBER_SLOTS
+    from gridpact.community.ledger.disk import MEMBER_SLOTS
     from gridpact.ledger.app.transaction_types import LEAVES, rules_of
     from gridpact.ledger.kernel import Draft, State
     from gridpact.node.storage.state_ranges import decode_rows, stream_archived, stream_live_except

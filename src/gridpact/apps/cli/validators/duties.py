@@ -18,8 +18,8 @@ from gridpact.community.actions.office_key import NEXT, unseal_duty_key
 from gridpact.community.actions.roster import office_agents
 from gridpact.community.actions.succession.participant import follow_move
 from gridpact.community.actions.succession.switch import switch_chain
+from gridpact.community.backups.restore import MARK
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line, node_command
-from gridpact.community.restore import MARK
 from gridpact.community.settings import read_settings
 from gridpact.community.witness.duty import WitnessRoster
 from gridpact.core.errors import InputError, Problem

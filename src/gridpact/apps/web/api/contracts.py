@@ -19,7 +19,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.apps.web.site import Part
 from gridpact.community.actions.signed_steps import open_signed_step, take_signed_step
 from gridpact.community.contracts.clauses import choose_clauses
-from gridpact.community.membership.terms import ledger_point_id, point_id
+from gridpact.community.members.terms import ledger_point_id, point_id
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.supply.types import OPEN_END, ContractStep, SupplyContract
 from gridpact.operations.view import StoreView

@@ -23,8 +23,8 @@ from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.apps.web.site import Part, Site
-from gridpact.community.membership.battery_plans import forecast_planned_wh
-from gridpact.community.membership.battery_reports import find_current_report
+from gridpact.community.members.battery_plans import forecast_planned_wh
+from gridpact.community.members.battery_reports import find_current_report
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from gridpact.apps.web.data.device_store import Devices
 from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.data.uploads import Uploads
-from gridpact.community.mail_password import read_mail_password
+from gridpact.community.mail.password import read_mail_password
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
 from gridpact.community.views.snapshot import CommunitySource, Snapshot

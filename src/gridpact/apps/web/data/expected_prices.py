@@ -8,7 +8,7 @@ from datetime import date, datetime
 from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.contract_parties import list_contracts
+from gridpact.community.members.contract_parties import list_contracts
 from gridpact.community.tariffs.prices import GRID_KEYS, get_grid_price, get_price
 from gridpact.community.tariffs.time_of_day import STEP_S
 from gridpact.community.views.contracts.savings import add_vat, get_vat_permille

@@ -19,8 +19,8 @@ from gridpact.apps.client.outlook import (
 from gridpact.apps.web.data.battery_plan import find_battery_plan
 from gridpact.apps.web.data.forecast import forecast_prices
 from gridpact.apps.web.data.spare_power import forecast_spare_power
-from gridpact.community.membership.battery_plans import find_planned_battery
-from gridpact.community.membership.battery_reports import find_current_report
+from gridpact.community.members.battery_plans import find_planned_battery
+from gridpact.community.members.battery_reports import find_current_report
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, W_PER_KW, WH_PER_KWH
 from gridpact.ledger.rules.grid_limits import has_grid_limits, list_limits

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.apps.client.outlook import GridLimit, SparePower
 from gridpact.apps.web.data.forecast import DAYS_MIN
-from gridpact.community.membership.preferences import read_all_preferences, read_preferences
+from gridpact.community.members.preferences import read_all_preferences, read_preferences
 from gridpact.community.views.energy.spare_power import (
     DAYS,
     divide_surplus_w,

@@ -15,8 +15,8 @@ from gridpact.apps.web.member.access import MEMBERS_ONLY, find_last_day
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.preferences import SavePreferences
-from gridpact.community.membership.preferences import read_preferences
-from gridpact.community.restore import read_restore
+from gridpact.community.backups.restore import read_restore
+from gridpact.community.members.preferences import read_preferences
 from gridpact.community.settings import Sender
 from gridpact.community.tariffs.time_of_day import Weekday
 from gridpact.community.views.contracts.savings import add_vat

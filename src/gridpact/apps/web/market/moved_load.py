@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from gridpact.apps.web.market.day import Exchange
 from gridpact.apps.web.market.privacy import is_anonymous
-from gridpact.community.membership.battery_plans import find_planned_battery
-from gridpact.community.membership.battery_reports import list_battery_reports
+from gridpact.community.members.battery_plans import find_planned_battery
+from gridpact.community.members.battery_reports import list_battery_reports
 from gridpact.operations.agents.battery_history import measure_battery_wh
 from gridpact.operations.view import LedgerView
 

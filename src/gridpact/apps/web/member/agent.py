@@ -17,10 +17,10 @@ from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.member_devices import ReplaceInstructions
-from gridpact.community.agents import may_sign_for, read_instructions
 from gridpact.community.member_types import Person
-from gridpact.community.membership.keys import holds_own_key
+from gridpact.community.members.keys import holds_own_key
 from gridpact.community.office import Office
+from gridpact.community.trading.agents import may_sign_for, read_instructions
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.log import get_logger
 from gridpact.core.registry import MARKETS

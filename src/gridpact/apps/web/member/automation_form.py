@@ -16,8 +16,8 @@ from gridpact.apps.web.member.instruction_form import (
 )
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.preferences import SavePreferences
-from gridpact.community.membership.battery_plans import shares_at_common_prices
-from gridpact.community.membership.preferences import Automation, read_preferences
+from gridpact.community.members.battery_plans import shares_at_common_prices
+from gridpact.community.members.preferences import Automation, read_preferences
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.operations.agents.instructions import HomeInstructions

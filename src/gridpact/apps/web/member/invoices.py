@@ -25,6 +25,8 @@ from gridpact.apps.web.member.payment_state import (
 )
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
+from gridpact.community.billing.issue_log import DOCUMENTS, issued_documents
+from gridpact.community.billing.pdf_files import repair_bics
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.labels import name_balance, name_kind
@@ -33,8 +35,6 @@ from gridpact.community.invoicing.pdf import format_address, page_of
 from gridpact.community.invoicing.qr_bill import accepts_qr_bills, is_qr_iban, make_qr_bill
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.payments.other_items import read_shares
-from gridpact.community.periods.issue_log import DOCUMENTS, issued_documents
-from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.community.views.anchoring import find_anchor_day, format_verify_command, read_contact
 from gridpact.community.views.books.labels import KINDS
 from gridpact.community.views.books.shares import AMOUNTS, describe_holder

@@ -9,7 +9,7 @@ from datetime import date
 from typing import Literal, NamedTuple
 
 from gridpact.community.banking.items import BankRow
-from gridpact.community.membership.change_requests import list_own_requests
+from gridpact.community.members.change_requests import list_own_requests
 from gridpact.community.payments.balances import Due
 from gridpact.community.payments.returned_debits import explain_reason
 from gridpact.community.views.snapshot import Snapshot

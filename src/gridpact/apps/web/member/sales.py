@@ -18,8 +18,8 @@ from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.payments import MarkDirectInvoice
+from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.payments.direct import read_direct_items
-from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.views.books import sales_letter
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.sales import (

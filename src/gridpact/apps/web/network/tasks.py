@@ -9,7 +9,7 @@ from gridpact.apps.web.network import approvals
 from gridpact.apps.web.network.proposals import PATH
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.governance.seats import find_own_seat, list_awaiting_vote
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.approval_summaries import RequestSummary, read_requests
 from gridpact.core.text.translation import Message
 from gridpact.node.health.office_conditions import check_notices, check_readings

@@ -16,10 +16,10 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.change_requests import WithdrawChange
 from gridpact.community.actions.preferences import SavePreferences
 from gridpact.community.actions.types import Action
-from gridpact.community.membership.applications import find_approved
-from gridpact.community.membership.change_requests import list_own_requests
-from gridpact.community.membership.preferences import read_preferences
-from gridpact.community.membership.requested_values import (
+from gridpact.community.members.applications import find_approved
+from gridpact.community.members.change_requests import list_own_requests
+from gridpact.community.members.preferences import read_preferences
+from gridpact.community.members.requested_values import (
     KEYS,
     KIND_LABELS,
     find_last_day,

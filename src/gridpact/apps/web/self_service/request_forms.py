@@ -19,8 +19,8 @@ from gridpact.apps.web.self_service.details import PATH, try_action
 from gridpact.community.actions.change_requests import RequestChange
 from gridpact.community.actions.registration.admission import compose_mandate
 from gridpact.community.ledger_days import find_first_correctable_day
-from gridpact.community.membership.change_requests import SENSITIVE_KINDS, Kind
-from gridpact.community.membership.requested_values import KEYS, read_values
+from gridpact.community.members.change_requests import SENSITIVE_KINDS, Kind
+from gridpact.community.members.requested_values import KEYS, read_values
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 

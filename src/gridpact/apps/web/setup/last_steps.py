@@ -17,9 +17,9 @@ from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.setup.steps import STEPS
 from gridpact.apps.web.site import Part
 from gridpact.community.actions.office_copy import ChooseTarget, check_choice
+from gridpact.community.backups.targets.local_state import read_choice
+from gridpact.community.backups.targets.types import Target
 from gridpact.community.readings.gaps import days_with_readings
-from gridpact.community.targets.local_state import read_choice
-from gridpact.community.targets.types import Target
 from gridpact.community.views.office_copy import check_target
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.text.translation import Message

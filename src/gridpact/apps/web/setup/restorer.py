@@ -20,9 +20,9 @@ from gridpact.apps.web.server import first_invitation
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.site import Site
 from gridpact.community.actions.backups.restoration import Restoration, stage_backup, stage_copy
+from gridpact.community.backups.targets.types import Target
 from gridpact.community.findings import Finding
 from gridpact.community.office import KEY
-from gridpact.community.targets.types import Target
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

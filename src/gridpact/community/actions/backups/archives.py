@@ -13,8 +13,8 @@ from typing import IO, NoReturn
 from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile, ZipInfo
 
 from gridpact.community.actions.backups.folders import check_copy
+from gridpact.community.billing.issue_log import DOCUMENTS, read_closed_bills
 from gridpact.community.office import KEY, LEDGER, SETTINGS
-from gridpact.community.periods.issue_log import DOCUMENTS, read_closed_bills
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
 from gridpact.core.text.translation import Message

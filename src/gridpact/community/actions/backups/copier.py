@@ -15,13 +15,13 @@ from gridpact.community.actions.backups.records import RECOVERY, is_record, stam
 from gridpact.community.actions.backups.snapshots import has_lost_changes, write_snapshot
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.backups.restore import MARK
+from gridpact.community.backups.targets.local_state import FOLDER as TARGET_FOLDER
+from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import LEDGER, OFFICE, SETTINGS, is_moving
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.payments.held_files import HELD, locate_file
-from gridpact.community.restore import MARK
-from gridpact.community.targets.local_state import FOLDER as TARGET_FOLDER
-from gridpact.community.targets.local_state import read_choice
 from gridpact.community.views.office_copy import (
     check_copied,
     check_damage,

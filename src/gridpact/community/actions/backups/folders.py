@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.actions.backups.records import is_database, is_kept
+from gridpact.community.backups.restore import MARK, mark_as_backup
+from gridpact.community.billing.issue_log import DOCUMENTS
+from gridpact.community.billing.mail import SENT, DeliveryRecord
+from gridpact.community.billing.run_log import stop_runs
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.demo_guard import require_real
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.membership.directory import seal_for_office
+from gridpact.community.members.directory import seal_for_office
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.mail import SENT, DeliveryRecord
-from gridpact.community.periods.run_log import stop_runs
-from gridpact.community.restore import MARK, mark_as_backup
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, copy_durably, write_durably, written_aside
 from gridpact.core.text.translation import Message

@@ -19,13 +19,13 @@ from gridpact.community.actions.backups.folders import check_records
 from gridpact.community.actions.backups.generations import report_damage, unpack_first_good
 from gridpact.community.actions.backups.newest_copy import read_own_copy
 from gridpact.community.actions.backups.records import is_record
+from gridpact.community.backups.restore import read_restore
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.creation import require_empty
 from gridpact.community.database.migrations import FORMAT, select_format
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.office import LEDGER, SETTINGS
-from gridpact.community.periods.run_log import read_runs
-from gridpact.community.restore import read_restore
 from gridpact.community.settings import PROFILE_FILE
 from gridpact.community.views.office_copy import format_time, is_outgoing, open_store
 from gridpact.core.errors import InputError, Problem, StoreError

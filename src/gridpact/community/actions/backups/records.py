@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator
 from fnmatch import translate
 from pathlib import Path
 
+from gridpact.community.backups.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.office import LEDGER
-from gridpact.community.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.views.anchoring import ANCHORING
 from gridpact.node.office_copy.store import FOLDER as COPY
 from gridpact.node.storage.predecessors import PREDECESSORS

@@ -12,10 +12,10 @@ from gridpact.community.actions.backups.extraction import write_files
 from gridpact.community.actions.backups.records import is_database, is_kept
 from gridpact.community.actions.backups.snapshots import COUPLED
 from gridpact.community.actions.backups.target_copier import COPY_KEY, update_target
+from gridpact.community.backups.targets.local_state import read_choice
+from gridpact.community.backups.targets.store import TargetStore, connect, name_folder
 from gridpact.community.findings import build_stop
 from gridpact.community.office import command_line
-from gridpact.community.targets.local_state import read_choice
-from gridpact.community.targets.store import TargetStore, connect, name_folder
 from gridpact.community.views.office_copy import (
     list_statuses,
     open_awaited_store,

@@ -23,6 +23,11 @@ from gridpact.community.actions.backups.records import is_kept
 from gridpact.community.actions.backups.target_copier import Basis, attach_target, update_target
 from gridpact.community.actions.office_key import open_recovery_file
 from gridpact.community.actions.requests import log_event
+from gridpact.community.backups.restore import MARK, confirm_restore, mark_as_backup, read_restore
+from gridpact.community.backups.targets.local_state import Choice
+from gridpact.community.backups.targets.store import TargetStore, connect, is_copy_folder
+from gridpact.community.backups.targets.types import Storage, Target, TargetError
+from gridpact.community.billing.run_log import stop_runs
 from gridpact.community.creation import require_empty
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
@@ -30,14 +35,9 @@ from gridpact.community.database.invoices import select_last_numbers
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.json_lists import write_list
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line
 from gridpact.community.payments.batches import RESTORED_FILES
-from gridpact.community.periods.run_log import stop_runs
-from gridpact.community.restore import MARK, confirm_restore, mark_as_backup, read_restore
-from gridpact.community.targets.local_state import Choice
-from gridpact.community.targets.store import TargetStore, connect, is_copy_folder
-from gridpact.community.targets.types import Storage, Target, TargetError
 from gridpact.community.views.office_copy import check_target
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, temporary_folder

@@ -23,7 +23,7 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.consistency import is_ledger_outdated
 from gridpact.community.database.reminders import select_reminders
 from gridpact.community.database.versions import DATABASE, REVISION
-from gridpact.community.ledger_cache import LedgerCache
+from gridpact.community.ledger.cache import LedgerCache
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.held_files import HELD
 from gridpact.community.settings import PROFILE_FILE

@@ -26,15 +26,15 @@ from gridpact.community.actions.backups.takeover_keys import (
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.requests import log_event
-from gridpact.community.agents import may_sign_for
+from gridpact.community.backups.restore import MARK, confirm_restore, mark_as_backup
+from gridpact.community.billing.run_log import stop_runs
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.folder_lock import lock_folder
-from gridpact.community.mail_password import reseal_mail_password
-from gridpact.community.membership.directory import read_people, with_new_key, write_people
-from gridpact.community.membership.keys import is_key_pending, key_changes
+from gridpact.community.mail.password import reseal_mail_password
+from gridpact.community.members.directory import read_people, with_new_key, write_people
+from gridpact.community.members.keys import is_key_pending, key_changes
 from gridpact.community.office import KEY, LEDGER, OFFICE, SETTINGS, Office, Task
-from gridpact.community.periods.run_log import stop_runs
-from gridpact.community.restore import MARK, confirm_restore, mark_as_backup
+from gridpact.community.trading.agents import may_sign_for
 from gridpact.community.views.office_copy import RETIRED, check_target, open_store
 from gridpact.core.errors import StoreError
 from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atomically

@@ -14,10 +14,8 @@ from typing import NamedTuple
 from gridpact.community.actions.backups.records import RECOVERY, is_kept, stamp_records
 from gridpact.community.actions.backups.snapshots import has_lost_changes, write_snapshot
 from gridpact.community.actions.types import compute_digest
-from gridpact.community.folder_lock import is_locked
-from gridpact.community.office import is_moving
-from gridpact.community.restore import MARK
-from gridpact.community.targets.local_state import (
+from gridpact.community.backups.restore import MARK
+from gridpact.community.backups.targets.local_state import (
     CHOICE,
     FOLDER,
     Choice,
@@ -26,7 +24,9 @@ from gridpact.community.targets.local_state import (
     read_failure,
     save_failure,
 )
-from gridpact.community.targets.store import TargetStore, connect, name_folder, name_head
+from gridpact.community.backups.targets.store import TargetStore, connect, name_folder, name_head
+from gridpact.community.folder_lock import is_locked
+from gridpact.community.office import is_moving
 from gridpact.community.views.office_copy import (
     RELEASED,
     identify_file,

@@ -14,7 +14,7 @@ from gridpact.community.eda.answers import (
 )
 from gridpact.community.eda.events import read_events, record_events
 from gridpact.community.findings import Finding, Level, list_stops
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.readings.inbox import IMPORTED, INBOX, is_complete, move_file, scan_inbox
 from gridpact.core.errors import InputError, shown
 from gridpact.core.text.translation import Message, join_messages

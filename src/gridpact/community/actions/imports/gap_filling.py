@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.corrections import Correction, corrections
 from gridpact.community.actions.imports.late_readings import has_ended
+from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.ledger_days import unsettled_days
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.settlement import awaits_files, plan_settlement

@@ -19,13 +19,13 @@ from gridpact.community.actions.imports.summary import (
 )
 from gridpact.community.actions.imports.types import Import
 from gridpact.community.actions.imports.unbilled import Unbilled, examine_unbilled
+from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.csv_files import csv_bytes
 from gridpact.community.findings import build_stop
 from gridpact.community.ledger_days import unsettled_days
-from gridpact.community.membership.contract_parties import restrict_to_contracts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.contract_parties import restrict_to_contracts
+from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.amounts import (
     Comparison,
     compare_amounts,

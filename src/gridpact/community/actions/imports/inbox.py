@@ -28,7 +28,7 @@ from gridpact.community.actions.types import Session
 from gridpact.community.banking.recognition import Resemblance
 from gridpact.community.findings import Finding, Level
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.mailbox.statements import list_senders, record_sender
+from gridpact.community.mail.mailbox.statements import list_senders, record_sender
 from gridpact.community.office import Office
 from gridpact.community.readings.deliveries import (
     archive_cancellation,

@@ -8,8 +8,8 @@ from gridpact.community.actions.imports.importer import import_of
 from gridpact.community.actions.imports.late_readings import has_ended
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.deliveries import list_lost
 from gridpact.community.readings.message_log import DIGEST_LENGTH
 from gridpact.core.errors import InputError

@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.imports.holds import Hold
 from gridpact.community.actions.payments import BookPayments
+from gridpact.community.backups.restore import require_confirmed_restore
 from gridpact.community.banking.recognition import Resemblance, recognize_statement
 from gridpact.community.banking.statements import SIZE_MAX_MB
 from gridpact.community.findings import Level
-from gridpact.community.mailbox.attachments import is_listed
-from gridpact.community.mailbox.statements import list_senders
+from gridpact.community.mail.mailbox.attachments import is_listed
+from gridpact.community.mail.mailbox.statements import list_senders
 from gridpact.community.payments.statement_balances import (
     continues_statements,
     list_discrepancies,
@@ -20,7 +21,6 @@ from gridpact.community.payments.statement_balances import (
 )
 from gridpact.community.readings.formats import load_formats
 from gridpact.community.readings.inbox import Reason
-from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.reader import read_with_gaps

@@ -7,7 +7,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.ledger_days import energy_of, settled_day
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.community.readings.allocation_balance import describe_imbalance
 from gridpact.core.text.translation import Message
 

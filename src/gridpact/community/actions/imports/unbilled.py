@@ -12,7 +12,7 @@ from gridpact.community.database.operator_totals import (
     save_operator_totals,
 )
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.readings.operator_totals import convert_totals, find_withdrawn, list_holders
 from gridpact.core.text.translation import Message, join_messages, verbatim
 from gridpact.energy.metering.messages.content import Cause, Remark

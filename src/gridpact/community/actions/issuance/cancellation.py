@@ -9,13 +9,9 @@ from msgspec import UNSET
 
 from gridpact.community.actions.issuance.issue import issue_bills, plan_issue
 from gridpact.community.actions.issuance.receivables import prepare_cancellation
-from gridpact.community.database.invoices import ClosedBill
-from gridpact.community.database.year_lock import require_open_year
-from gridpact.community.facts.replacements import record_cancellation
-from gridpact.community.modes.lookup import get_mode
-from gridpact.community.payments.approvals import has_limit, require_approval
-from gridpact.community.periods.design import apply_design, read_design
-from gridpact.community.periods.issue_log import (
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.design import apply_design, read_design
+from gridpact.community.billing.issue_log import (
     DOCUMENTS,
     Numbering,
     name_bill,
@@ -23,7 +19,11 @@ from gridpact.community.periods.issue_log import (
     read_closed_bills,
     require_issued,
 )
-from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.database.year_lock import require_open_year
+from gridpact.community.facts.replacements import record_cancellation
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.payments.approvals import has_limit, require_approval
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.keys import closure_key

@@ -18,6 +18,27 @@ from gridpact.community.actions.issuance.readings_claims import claim_for_drafts
 from gridpact.community.actions.issuance.receivables import add_accounts
 from gridpact.community.actions.issuance.replacements import draft_replacements
 from gridpact.community.actions.issuance.totals import require_explained_totals
+from gridpact.community.backups.restore import (
+    require_confirmed_restore,
+    require_known_cancellations,
+)
+from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.day_endings import (
+    list_expired_periods,
+    list_history_days,
+    list_old_days,
+    plan_endings,
+)
+from gridpact.community.billing.design import apply_design, read_design
+from gridpact.community.billing.issue_log import (
+    Numbering,
+    read_bills,
+    read_closed_bills,
+    require_issued,
+)
+from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.provenance import read_entries
+from gridpact.community.billing.tax_checks import add_tax_notes
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import ClosedBill, select_issued_between
 from gridpact.community.database.year_lock import require_open_year
@@ -26,31 +47,13 @@ from gridpact.community.governance.fee_checks import plan_fee_declaration, requi
 from gridpact.community.governance.vat_checks import plan_vat_declaration, require_agreed_vat
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.ledger_days import settled_day
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import require_enrolled
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import require_enrolled
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
-from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.day_endings import (
-    list_expired_periods,
-    list_history_days,
-    list_old_days,
-    plan_endings,
-)
-from gridpact.community.periods.design import apply_design, read_design
-from gridpact.community.periods.issue_log import (
-    Numbering,
-    read_bills,
-    read_closed_bills,
-    require_issued,
-)
-from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.provenance import read_entries
-from gridpact.community.periods.tax_checks import add_tax_notes
 from gridpact.community.readings.gaps import silent_days, waiting_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.readings.staleness import find_stale_days, require_current
-from gridpact.community.restore import require_confirmed_restore, require_known_cancellations
 from gridpact.community.trading.market_days import (
     explain_open_days,
     project_billing,

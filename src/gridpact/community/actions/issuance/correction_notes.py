@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import UNSET
 
+from gridpact.community.billing.drafts import SHARED_ROUNDING
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.contracts.seller_invoices import CORRECTED
 from gridpact.community.database.correction_reasons import read_pending_reasons
 from gridpact.community.invoicing.shown_rows import has_shifted_cents, list_shown_rows
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.billing import SHARED_ROUNDING
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.text.translation import Translator
 
 if TYPE_CHECKING:

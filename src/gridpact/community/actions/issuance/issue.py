@@ -13,6 +13,14 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.actions.issuance.receivables import changes_earlier_entries
+from gridpact.community.billing.issue_log import (
+    DOCUMENTS,
+    PLAN,
+    exclude_forgotten,
+    read_bills,
+    read_closed_bills,
+)
+from gridpact.community.billing.pdf_files import stage_pdfs
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import insert_bill
 from gridpact.community.database.ledger_bills import LedgerBills
@@ -23,14 +31,6 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.payments.approvals import has_limit, require_approval, withdraw_requests
 from gridpact.community.payments.ledger_balances import begin_tracking, update_ledger_balances
-from gridpact.community.periods.issue_log import (
-    DOCUMENTS,
-    PLAN,
-    exclude_forgotten,
-    read_bills,
-    read_closed_bills,
-)
-from gridpact.community.periods.pdf_files import stage_pdfs
 from gridpact.core.codec import sha256
 from gridpact.core.errors import Problem
 from gridpact.core.model import Bill

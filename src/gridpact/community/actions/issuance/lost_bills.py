@@ -19,7 +19,9 @@ from gridpact.community.actions.issuance.close import complete_drafts, draft_bil
 from gridpact.community.actions.issuance.issue import total_nano
 from gridpact.community.actions.issuance.period_facts import plan_facts
 from gridpact.community.actions.issuance.replacements import draft_replacements
-from gridpact.community.billing_calendar import parse_first_day
+from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.issue_log import name_bill, read_bills, read_closed_bills
+from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import ClosedBill, select_skipped_serials
 from gridpact.community.database.ledger_bills import LedgerBills
@@ -27,9 +29,7 @@ from gridpact.community.facts.replacements import record_cancellation
 from gridpact.community.invoicing.references import format_number, make_reference
 from gridpact.community.invoicing.types import SetOff
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.issue_log import name_bill, read_bills, read_closed_bills
-from gridpact.community.periods.office_rows import OfficeRows
+from gridpact.community.settings.billing_calendar import parse_first_day
 from gridpact.core.codec import decode
 from gridpact.core.model import Verdict
 from gridpact.ledger.days.types import IssueDocuments

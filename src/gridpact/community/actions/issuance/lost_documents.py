@@ -10,10 +10,10 @@ import msgspec
 from msgspec import UNSET
 
 from gridpact.community.actions.issuance.issue import total_nano
+from gridpact.community.billing.manual_rows import UNKNOWN_ROW
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.invoicing.types import Adjustment, Document, Line, Vat
-from gridpact.community.periods.manual_rows import UNKNOWN_ROW
 from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import NANO_PER_CENT

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.billing.manual_rows import list_billed_rows, match_rows
+from gridpact.community.billing.series import Series
 from gridpact.community.database.manual_rows import (
     ManualRow,
     delete_manual_rows,
@@ -12,9 +15,6 @@ from gridpact.community.database.manual_rows import (
 )
 from gridpact.community.findings import Finding, Level
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.periods.manual_rows import list_billed_rows, match_rows
-from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 

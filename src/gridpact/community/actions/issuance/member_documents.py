@@ -7,23 +7,23 @@ from collections.abc import Sequence
 from datetime import date
 from functools import cache, partial
 
-from gridpact.community.bill_items import get_purpose
-from gridpact.community.invoicing.types import Document, Vat
-from gridpact.community.member_types import Person
-from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import Office
-from gridpact.community.periods.billing import ComparedEnergy
-from gridpact.community.periods.daily_energy import read_days
-from gridpact.community.periods.documents import (
+from gridpact.community.billing.bill_items import get_purpose
+from gridpact.community.billing.daily_energy import read_days
+from gridpact.community.billing.documents import (
     KINDS,
     check_draft,
     make_writer,
     party_of,
     sum_days,
 )
-from gridpact.community.periods.market_rows import sum_market_rows
-from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.series import Series
+from gridpact.community.billing.drafts import ComparedEnergy
+from gridpact.community.billing.market_rows import sum_market_rows
+from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.series import Series
+from gridpact.community.invoicing.types import Document, Vat
+from gridpact.community.member_types import Person
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.office import Office
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message
 

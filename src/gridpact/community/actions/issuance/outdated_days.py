@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.corrections import corrections
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.issue_log import list_unreplaced, read_closed_bills, require_issued
 from gridpact.community.findings import Finding, Level, list_findings
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.issue_log import list_unreplaced, read_closed_bills, require_issued
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import find_last_affected_day, find_stale_days
-from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.trading.market_days import plan_deferred_days
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

@@ -6,6 +6,9 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from gridpact.community.billing.facts import BillingFacts
+from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.series import Series
 from gridpact.community.database.answers import read_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.period_facts import save_period_facts
@@ -17,9 +20,6 @@ from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
-from gridpact.community.periods.facts import BillingFacts
-from gridpact.community.periods.office_rows import OfficeRows
-from gridpact.community.periods.series import Series
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:

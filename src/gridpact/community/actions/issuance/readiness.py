@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.issuance.close import preview
 from gridpact.community.actions.issuance.issue import require_unused_numbers
+from gridpact.community.backups.restore import LOST_DOCUMENTS, require_confirmed_restore
+from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.findings import build_stop, list_stops
 from gridpact.community.governance.fee_checks import require_recorded_fees
 from gridpact.community.office import LEDGER
-from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.restore import LOST_DOCUMENTS, require_confirmed_restore
 from gridpact.community.views.monthly_run import is_backup
 from gridpact.community.views.office_copy import require_current_office
 from gridpact.core.errors import InputError, Problem

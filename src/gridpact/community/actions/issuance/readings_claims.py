@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.bill_items import get_day
-from gridpact.community.periods.provenance import (
+from gridpact.community.billing.bill_items import get_day
+from gridpact.community.billing.provenance import (
     add_claim,
     is_confirmed,
     is_provenance_proof,
@@ -23,10 +23,10 @@ from gridpact.ledger.rules.terms import is_date
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from gridpact.community.billing.bill_lines import BillLines
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
-    from gridpact.community.periods.bill_lines import BillLines
     from gridpact.core.model import BillLine
 
 

@@ -14,15 +14,15 @@ import msgspec
 from gridpact.community import clock
 from gridpact.community.actions.issuance.issue import total_nano
 from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.issue_log import DOCUMENTS, PLAN
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.database.versions import DATABASE
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.ledger_cache import LedgerCache
-from gridpact.community.membership.directory import read_people
+from gridpact.community.ledger.cache import LedgerCache
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
-from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.issue_log import DOCUMENTS, PLAN
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

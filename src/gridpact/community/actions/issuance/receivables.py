@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from gridpact.community.actions.bookings import undo
+from gridpact.community.billing.issue_log import read_documents
+from gridpact.community.billing.payment_terms import apply_payment_terms
 from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.types import WriteOffReduction
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS, limit_cents
@@ -28,8 +30,6 @@ from gridpact.community.payments.balances import (
     unconfirmed_refunds,
 )
 from gridpact.community.payments.blocked_debits import DebitForecast
-from gridpact.community.periods.issue_log import read_documents
-from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 

@@ -24,6 +24,12 @@ from gridpact.community.actions.issuance.lost_bills import (
 from gridpact.community.actions.issuance.lost_documents import RecoveredDocument, Sources
 from gridpact.community.actions.issuance.lost_rows import RowChanges
 from gridpact.community.actions.issuance.receivables import prepare_cancellation
+from gridpact.community.billing.issue_log import (
+    DOCUMENTS,
+    PLAN,
+    read_closed_bills,
+)
+from gridpact.community.billing.mail import mark_unconfirmed
 from gridpact.community.database.accounts import list_document_entries
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.decisions import read_unproved, save_unproved
@@ -33,12 +39,6 @@ from gridpact.community.database.period_facts import PeriodFacts, save_period_fa
 from gridpact.community.json_lists import read_list
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import read_owners
-from gridpact.community.periods.issue_log import (
-    DOCUMENTS,
-    PLAN,
-    read_closed_bills,
-)
-from gridpact.community.periods.mail import mark_unconfirmed
 from gridpact.core.errors import InputError
 from gridpact.core.units import money_nano
 

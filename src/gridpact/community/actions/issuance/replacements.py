@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.issuance.member_documents import documents_of
 from gridpact.community.actions.issuance.readings_claims import claim_for_replacement
-from gridpact.community.bill_items import get_purpose
+from gridpact.community.billing.bill_items import get_purpose
+from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.issue_log import Numbering, list_unreplaced, name_bill
+from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.contracts.seller_invoices import SellerInvoices
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.types import Document, SetOff
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.payments.balances import paid_and_sent
-from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.issue_log import Numbering, list_unreplaced, name_bill
-from gridpact.community.periods.office_rows import OfficeRows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

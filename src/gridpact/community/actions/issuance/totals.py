@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, get_args
 
-from gridpact.community.bill_items import classify_line, get_day, get_energy_wh, get_purpose
+from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh, get_purpose
+from gridpact.community.billing.drafts import Row
+from gridpact.community.billing.issue_log import list_unreplaced, name_bill
+from gridpact.community.billing.series import Series
 from gridpact.community.findings import build_stop
 from gridpact.community.invoicing.types import Purpose, round_to_cents
-from gridpact.community.periods.billing import Row
-from gridpact.community.periods.issue_log import list_unreplaced, name_bill
-from gridpact.community.periods.series import Series
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT, money_nano
@@ -18,10 +18,10 @@ from gridpact.core.units import NANO_PER_CENT, money_nano
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from gridpact.community.billing.bill_lines import BillLines
+    from gridpact.community.billing.office_rows import OfficeRows
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing import Document, Line
-    from gridpact.community.periods.bill_lines import BillLines
-    from gridpact.community.periods.office_rows import OfficeRows
     from gridpact.core.model import BillLine
 
 

@@ -19,6 +19,9 @@ from gridpact.community.actions.types import (
     Session,
     compute_digest,
 )
+from gridpact.community.backups.restore import is_restored, require_confirmed_restore
+from gridpact.community.billing.issue_log import read_closed_bills
+from gridpact.community.billing.run_log import Run, read_runs, save_run
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop
@@ -26,9 +29,6 @@ from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.held_files import locate_file
 from gridpact.community.payments.manual_payouts import check_manual_payouts
-from gridpact.community.periods.issue_log import read_closed_bills
-from gridpact.community.periods.run_log import Run, read_runs, save_run
-from gridpact.community.restore import is_restored, require_confirmed_restore
 from gridpact.community.views.bank_files import check_files
 from gridpact.community.views.monthly_run import BANK_CODES, check_balance, check_bank_records
 from gridpact.community.views.office_copy import require_copied

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.actions.monthly_run.approval import Proposal, is_recent
 from gridpact.community.actions.monthly_run.steps import MAIL_ATTEMPTS_MAX
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.billing.mail import letters_of
 from gridpact.community.findings import Level
 from gridpact.community.invoicing import Party
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.mail_server import Mailer
+from gridpact.community.mail.server import Mailer
 from gridpact.community.payments.balances import batches_of
-from gridpact.community.periods.mail import letters_of
 from gridpact.community.views.bank_files import check_files
 from gridpact.community.views.finances import read_finances
 from gridpact.community.views.monthly_run import NEGATIVE_BALANCE
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from datetime import date, datetime
 
     from gridpact.community.actions.types import Plan
-    from gridpact.community.mail_server.failures import MailFailure
+    from gridpact.community.billing.run_log import Run
+    from gridpact.community.mail.server.failures import MailFailure
     from gridpact.community.office import Office
-    from gridpact.community.periods.run_log import Run
     from gridpact.community.views.snapshot import Snapshot
 
 NOTICES = "monthly-notices.json"

@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.monthly_run.notices import Notice, read_reported
-from gridpact.community.membership.applications import list_pending
-from gridpact.community.membership.change_requests import list_pending_requests
-from gridpact.community.membership.requested_values import KIND_LABELS
+from gridpact.community.members.applications import list_pending
+from gridpact.community.members.change_requests import list_pending_requests
+from gridpact.community.members.requested_values import KIND_LABELS
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:

@@ -19,13 +19,13 @@ from gridpact.community.actions.execution import apply_plan, make_plan, perform
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import ActionOutcome, Plan, Session, compute_digest
+from gridpact.community.backups.restore import is_restored
+from gridpact.community.backups.targets.local_state import read_choice
+from gridpact.community.billing.issue_log import read_closed_bills
+from gridpact.community.billing.run_log import Run, Step, save_run
 from gridpact.community.database.requests import select_requests
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop, list_findings, list_stops
-from gridpact.community.periods.issue_log import read_closed_bills
-from gridpact.community.periods.run_log import Run, Step, save_run
-from gridpact.community.restore import is_restored
-from gridpact.community.targets.local_state import read_choice
 from gridpact.community.views.office_copy import UNCONFIRMED, check_target
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message

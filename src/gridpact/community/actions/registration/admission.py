@@ -5,15 +5,15 @@ from __future__ import annotations
 from gridpact.community.actions.registration.editing import Edit, plan_edit
 from gridpact.community.actions.registration.field_reader import REQUIRED
 from gridpact.community.actions.registration.update import apply_update
-from gridpact.community.membership.applications import (
+from gridpact.community.members.applications import (
     Application,
     delete_application,
     find_application,
     link_member,
 )
-from gridpact.community.membership.cells import parse_day, parse_iban
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import Fields, count_points
+from gridpact.community.members.cells import parse_day, parse_iban
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import Fields, count_points
 from gridpact.community.office import Office
 from gridpact.community.settings import Settings
 from gridpact.core.errors import InputError, Problem

@@ -7,8 +7,8 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
 from gridpact.community.member_types import key_of
-from gridpact.community.membership.cells import parse_day
-from gridpact.community.membership.fields import GROUP_FROM, PRICE_FROM, VAT_FROM
+from gridpact.community.members.cells import parse_day
+from gridpact.community.members.fields import GROUP_FROM, PRICE_FROM, VAT_FROM
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.community.member_types import Holding, Member
-    from gridpact.community.membership.fields import Fields
+    from gridpact.community.members.fields import Fields
 
 
 def date_changes(stored: Member, edited: Member, rows: Sequence[Holding], fields: Fields) -> Member:

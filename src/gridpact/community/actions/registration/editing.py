@@ -16,9 +16,9 @@ from gridpact.community.actions.registration.update import (
     plan_update,
 )
 from gridpact.community.member_types import Member, Person, key_of, normalize_number
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import Fields
-from gridpact.community.membership.table import TableEntry
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import Fields
+from gridpact.community.members.table import TableEntry
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.core.errors import InputError, Problem

@@ -9,10 +9,10 @@ from typing import TypeVar
 
 from gridpact.community.actions.registration.dated_changes import date_changes
 from gridpact.community.banking.sepa_area import is_outside_sepa
-from gridpact.community.mail_server import address_of
+from gridpact.community.mail.server import address_of
 from gridpact.community.member_types import Holding, Member, key_of
-from gridpact.community.membership.cells import parse_bic
-from gridpact.community.membership.fields import (
+from gridpact.community.members.cells import parse_bic
+from gridpact.community.members.fields import (
     LABELS,
     MEMBER_LABELS,
     POINT_LABELS,
@@ -20,10 +20,10 @@ from gridpact.community.membership.fields import (
     Fields,
     count_points,
 )
-from gridpact.community.membership.rows import Row, read_holdings
-from gridpact.community.membership.sites import PLANT_KW_MAX, read_site
-from gridpact.community.membership.table import MemberReader, TableEntry
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.rows import Row, read_holdings
+from gridpact.community.members.sites import PLANT_KW_MAX, read_site
+from gridpact.community.members.table import MemberReader, TableEntry
+from gridpact.community.members.terms import point_id
 from gridpact.community.modes.lookup import find_mode
 from gridpact.community.settings import Settings
 from gridpact.core.errors import InputError, Problem

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.billing.issue_log import read_closed_bills
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.findings import build_stop
 from gridpact.community.payments.balances import read_owners
-from gridpact.community.periods.issue_log import read_closed_bills
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 

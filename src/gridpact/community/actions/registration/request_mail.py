@@ -10,10 +10,10 @@ import msgspec
 
 from gridpact.community.actions.types import Session
 from gridpact.community.invoicing.pdf import mask_iban
-from gridpact.community.mail_server import address_of, send_text
+from gridpact.community.mail.server import address_of, send_text
 from gridpact.community.member_types import Member
-from gridpact.community.membership.change_requests import ChangeRequest, save_request
-from gridpact.community.membership.fields import LABELS, Fields
+from gridpact.community.members.change_requests import ChangeRequest, save_request
+from gridpact.community.members.fields import LABELS, Fields
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator, join_messages
 

@@ -8,9 +8,9 @@ from datetime import date, timedelta
 from gridpact.community.actions.registration.field_reader import REQUIRED, read_fields
 from gridpact.community.banking.sepa_area import is_outside_eea
 from gridpact.community.member_types import Member
-from gridpact.community.membership.change_requests import Kind
-from gridpact.community.membership.fields import Fields
-from gridpact.community.membership.requested_values import (
+from gridpact.community.members.change_requests import Kind
+from gridpact.community.members.fields import Fields
+from gridpact.community.members.requested_values import (
     KEYS,
     find_last_day,
     is_same_holder,

@@ -10,10 +10,10 @@ from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.member_types import Member, Person
-from gridpact.community.membership.change_requests import SENSITIVE_KINDS, ChangeRequest
-from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.mandates import read_debited_mandates
-from gridpact.community.membership.requested_values import (
+from gridpact.community.members.change_requests import SENSITIVE_KINDS, ChangeRequest
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.mandates import read_debited_mandates
+from gridpact.community.members.requested_values import (
     is_in_effect,
     read_values,
     resolve_values,

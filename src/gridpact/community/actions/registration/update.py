@@ -10,7 +10,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from gridpact.community.actions.corrections import Correction, corrections
 from gridpact.community.actions.issuance.period_facts import store_inferred_facts
 from gridpact.community.actions.registration.ownership import keep_ownership, require_same_ownership
-from gridpact.community.agents import read_instructions, send_instructions
+from gridpact.community.billing.ended_holdings import (
+    compare_holdings,
+    plan_records,
+)
+from gridpact.community.billing.issue_log import read_closed_bills, require_issued
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.ended_holdings import read_ended_holdings, save_ended_holdings
 from gridpact.community.database.members import save_members
@@ -18,28 +22,24 @@ from gridpact.community.database.replaced_values import ReplacedValue, insert_re
 from gridpact.community.database.timeline import save_tariffs
 from gridpact.community.facts.differences import correct_open_tariffs
 from gridpact.community.ledger_days import list_ended_days
-from gridpact.community.membership.changes import describe_differences, warn_about_past_days
-from gridpact.community.membership.column_mapping import read_mappings, remember_mapping
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import plan_enrolment
-from gridpact.community.membership.identity import identify_members
-from gridpact.community.membership.invoice_details import describe_obstacles
-from gridpact.community.membership.keys import key_changes
-from gridpact.community.membership.mandates import read_debited_mandates
-from gridpact.community.membership.point_terms import keep_first_days
-from gridpact.community.membership.recovery import recover_members
-from gridpact.community.membership.reversals import list_replaced_values
-from gridpact.community.membership.table import read_members
+from gridpact.community.members.changes import describe_differences, warn_about_past_days
+from gridpact.community.members.column_mapping import read_mappings, remember_mapping
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import plan_enrolment
+from gridpact.community.members.identity import identify_members
+from gridpact.community.members.invoice_details import describe_obstacles
+from gridpact.community.members.keys import key_changes
+from gridpact.community.members.mandates import read_debited_mandates
+from gridpact.community.members.point_terms import keep_first_days
+from gridpact.community.members.recovery import recover_members
+from gridpact.community.members.reversals import list_replaced_values
+from gridpact.community.members.table import read_members
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.ended_holdings import (
-    compare_holdings,
-    plan_records,
-)
-from gridpact.community.periods.issue_log import read_closed_bills, require_issued
 from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.staleness import describe_waiting_days, find_stale_days
+from gridpact.community.trading.agents import read_instructions, send_instructions
 from gridpact.community.trading.connections import write_buses
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
@@ -57,8 +57,8 @@ if TYPE_CHECKING:
 
     from gridpact.community.database.ended_holdings import EndedHoldings
     from gridpact.community.member_types import Member, Person
-    from gridpact.community.membership.column_mapping import ColumnMapping, ColumnQuestion
-    from gridpact.community.membership.table import MemberTable, TableEntry
+    from gridpact.community.members.column_mapping import ColumnMapping, ColumnQuestion
+    from gridpact.community.members.table import MemberTable, TableEntry
     from gridpact.community.office import Office, Task
     from gridpact.community.tariffs.steps import TariffSteps
     from gridpact.node.signer.keyfile import SigningKey

@@ -33,7 +33,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.consistency import record_ledger_position
 from gridpact.community.database.pseudonyms import Pseudonyms, save_pseudonyms
 from gridpact.community.ledger_days import unsettled_days
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import (
     LEDGER,
     MOVE,

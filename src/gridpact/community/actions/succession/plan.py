@@ -21,10 +21,10 @@ from gridpact.community.actions.settings_file import (
 )
 from gridpact.community.actions.succession.obstacles import explain_obstacles
 from gridpact.community.actions.succession.parts import Roots, divide_entries
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
-from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.governance.types import list_proposals

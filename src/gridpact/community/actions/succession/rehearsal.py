@@ -5,9 +5,9 @@ from __future__ import annotations
 import shutil
 from typing import TYPE_CHECKING
 
+from gridpact.community.backups.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.creation import require_empty
 from gridpact.community.office import LEDGER
-from gridpact.community.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.views.anchoring import ANCHORING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_durably, written_aside

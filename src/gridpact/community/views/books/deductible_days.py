@@ -15,9 +15,9 @@ from gridpact.energy.tables.calendar import days_between
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from gridpact.community.billing.issue_log import MemberDocument
     from gridpact.community.database.period_facts import PeriodFacts
     from gridpact.community.invoicing.types import Document, Line
-    from gridpact.community.periods.issue_log import MemberDocument
     from gridpact.community.settings import Settings
 
 TAXED = ("S", "AE")

@@ -16,9 +16,9 @@ from gridpact.core.units import floor_divide
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from gridpact.community.billing.issue_log import MemberDocument
     from gridpact.community.database.period_facts import PeriodFacts
     from gridpact.community.invoicing.types import Document, Line
-    from gridpact.community.periods.issue_log import MemberDocument
     from gridpact.community.settings import Settings
     from gridpact.community.views.books.records import Reduction
 

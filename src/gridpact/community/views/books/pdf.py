@@ -8,11 +8,11 @@ from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.billing.documents import account_of, community_of
 from gridpact.community.invoicing.labels import REHEARSAL, list_tax_numbers, mark_rehearsal
 from gridpact.community.invoicing.payment_code import draw_payment_code
 from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.invoicing.qr_bill import QrBill, accepts_qr_bills
-from gridpact.community.periods.documents import account_of, community_of
 from gridpact.community.typesetting import typeset
 from gridpact.community.views.books.tables import Table, format_cell
 from gridpact.core.errors import InputError, Problem

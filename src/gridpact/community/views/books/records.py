@@ -7,6 +7,7 @@ from datetime import date
 from sqlite3 import Connection
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.billing.issue_log import MemberDocument
 from gridpact.community.database.cache import cache_query
 from gridpact.community.database.invoices import select_documents, select_owners
 from gridpact.community.database.journal import select_journal
@@ -15,10 +16,9 @@ from gridpact.community.database.period_facts import PeriodFacts, read_period_fa
 from gridpact.community.database.write_offs import select_write_off_vat
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.invoicing.types import Vat
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import read_owners, read_settlements
 from gridpact.community.payments.other_items import list_balances
-from gridpact.community.periods.issue_log import MemberDocument
 from gridpact.community.settings import get_status_on
 from gridpact.community.views.books.reverse_charge import derive_postings
 from gridpact.community.views.unrecorded import list_incomplete, list_unrecorded

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING, Literal
 
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.journal import Account, JournalRow
 from gridpact.community.database.sales import (
@@ -19,7 +20,6 @@ from gridpact.community.database.sales import (
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.payments.balances import account_items, read_set_offs, sum_write_offs
 from gridpact.community.payments.direct import read_direct_items
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.records import read_records, sign_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -28,9 +28,9 @@ from gridpact.core.units import NANO_PER_CENT
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from gridpact.community.billing.issue_log import MemberDocument
     from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
-    from gridpact.community.periods.issue_log import MemberDocument
 
 Route = Literal["direct", "organiser", "gift"]
 State = Literal["paid", "open", "cancelled", "nothing_to_pay"]

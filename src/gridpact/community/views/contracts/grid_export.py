@@ -11,8 +11,8 @@ from decimal import Decimal
 from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.views.books.tables import Table
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import LAST_DATE

@@ -11,8 +11,8 @@ from gridpact.community.contracts.records import list_day_deliveries
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.types import PointEnergy
 from gridpact.ledger.supply.types import Signature

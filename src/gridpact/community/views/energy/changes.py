@@ -8,7 +8,7 @@ from sqlite3 import Connection
 
 import msgspec
 
-from gridpact.community.bill_items import get_day
+from gridpact.community.billing.bill_items import get_day
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.views.energy.cache import VERSION
 from gridpact.community.views.energy.device_days import is_measured

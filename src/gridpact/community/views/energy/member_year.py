@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.directory import person_named
+from gridpact.community.members.directory import person_named
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.community.views.energy.service import WAITING_MEMBER_DAYS_MAX, History
 from gridpact.community.views.energy.types import Slot, SlotQuality

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from gridpact.community.bill_items import get_day, get_energy_wh
+from gridpact.community.billing.bill_items import get_day, get_energy_wh
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.settings import get_status_on
 from gridpact.core.units import floor_divide, money_nano

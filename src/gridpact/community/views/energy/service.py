@@ -12,7 +12,7 @@ from pathlib import Path
 from threading import RLock
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from gridpact.community.ledger_cache import read_stamp
+from gridpact.community.ledger.cache import read_stamp
 from gridpact.community.views.energy import cache
 from gridpact.community.views.energy.builder import Builder, NotCachedError
 from gridpact.community.views.energy.changes import ForeignCacheError, follow_ledger, follow_office

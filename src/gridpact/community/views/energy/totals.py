@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from gridpact.community.bill_items import get_energy_wh
+from gridpact.community.billing.bill_items import get_energy_wh
 from gridpact.community.views.energy.day_table import BOUGHT, OWN_SOLAR, SOLD
 from gridpact.community.views.energy.savings import gain_nano
 from gridpact.community.views.energy.types import MeteredEnergy, Totals, add_totals

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import numpy as np
 
-from gridpact.community.bill_items import get_energy_wh
+from gridpact.community.billing.bill_items import get_energy_wh
 from gridpact.community.views.energy.day_source import DaySource
 from gridpact.community.views.energy.day_table import (
     BOUGHT,

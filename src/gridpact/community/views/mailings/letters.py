@@ -9,16 +9,16 @@ from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.billing.documents import community_of
 from gridpact.community.invoicing.labels import REHEARSAL, mark_rehearsal
 from gridpact.community.invoicing.pdf import format_address
-from gridpact.community.periods.documents import community_of
 from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Party
-    from gridpact.community.membership.circulars import Circular
+    from gridpact.community.members.circulars import Circular
     from gridpact.community.office import Office
 
 

@@ -6,9 +6,9 @@ from collections.abc import Iterable
 from datetime import date
 from typing import TYPE_CHECKING
 
-from gridpact.community.mail_server import address_of
-from gridpact.community.membership.circulars import State
-from gridpact.community.membership.preferences import read_all_preferences
+from gridpact.community.mail.server import address_of
+from gridpact.community.members.circulars import State
+from gridpact.community.members.preferences import read_all_preferences
 
 if TYPE_CHECKING:
     from gridpact.community.member_types import Person

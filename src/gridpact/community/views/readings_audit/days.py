@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.ended_holdings import read_ended_holdings
 from gridpact.community.ledger_days import energy_of, settled_day
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.comparison import compare_day, strip_rank
 from gridpact.energy.tables.calendar import day_bounds

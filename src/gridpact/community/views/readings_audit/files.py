@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.readings.comparison import strip_rank
 from gridpact.community.readings.formats import load_formats
 from gridpact.community.readings.meter_files import PointFinder

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import UNSET
 
-from gridpact.community.periods.billing import average_network_fee
+from gridpact.community.billing.drafts import average_network_fee
 from gridpact.community.tariffs.prices import get_grid_price
 from gridpact.community.views.summary.types import Saving
 from gridpact.core.text.translation import Message

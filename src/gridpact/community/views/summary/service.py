@@ -10,13 +10,13 @@ from functools import cache, cached_property, partial
 from itertools import groupby
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.bank import State
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import dues, entries_of, read_owners
 from gridpact.community.payments.direct import DirectItem, read_direct_items
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.settings import get_status_on
 from gridpact.community.views.energy.savings import get_sales_rate
 from gridpact.community.views.energy.types import add_totals

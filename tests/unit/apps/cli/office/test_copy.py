@@ -16,12 +16,12 @@ from gridpact.apps.cli.office import restore, target_input
 from gridpact.community.actions.backups import target_copier
 from gridpact.community.actions.backups.archives import stream_archive
 from gridpact.community.actions.backups.records import RECOVERY
+from gridpact.community.backups.restore import read_restore
+from gridpact.community.backups.targets.local_state import read_choice, read_target_status
+from gridpact.community.backups.targets.types import Target
 from gridpact.community.demo_guard import DEMO
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import KEY, SETTINGS
-from gridpact.community.restore import read_restore
-from gridpact.community.targets.local_state import read_choice, read_target_status
-from gridpact.community.targets.types import Target
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import change_passphrase
 
@@ -74,7 +74,7 @@ def original(tmp_path_factory):
 def folder(original, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv(target_input.COPY_PASSWORD, raising=False)
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     return shutil.copytree(original, Path("c"))
 
 

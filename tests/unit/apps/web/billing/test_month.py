@@ -21,9 +21,9 @@ from tests.support.community_folder import (
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.billing.issue_log import DOCUMENTS, read_bills
 from gridpact.community.invoicing import Document
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 
 
 def test_a_month_by_clicks_is_the_same_as_by_commands(tmp_path):

@@ -46,15 +46,15 @@ from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.requests import Request
+from gridpact.community.backups.restore import confirm_restore
+from gridpact.community.backups.targets.types import Target
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.json_lists import write_list
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of
-from gridpact.community.periods.run_log import read_runs
 from gridpact.community.readings.inbox import HELD, INBOX, HeldFile, Reason
-from gridpact.community.restore import confirm_restore
-from gridpact.community.targets.types import Target
 from gridpact.core.errors import InputError
 
 RUN, NEXT_RUN = f"/office/closing/{JUNE}/run", f"/office/closing/{JULY}/run"

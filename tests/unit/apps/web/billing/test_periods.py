@@ -14,10 +14,10 @@ from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.billing.design import Design, save_design
+from gridpact.community.billing.issue_log import DOCUMENTS, read_bills
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.periods.design import Design, save_design
-from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 
 PATH = "/office/closing"
 NOVEMBER, DECEMBER = f"{PATH}/2026-11", f"{PATH}/2026-12"

@@ -32,11 +32,11 @@ from gridpact.community.actions.change_requests import RequestChange
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.monthly_run.approval import ApproveRun
 from gridpact.community.actions.payments import BookPayments, WithdrawBankFile
-from gridpact.community.membership.directory import read_people
+from gridpact.community.backups.restore import confirm_restore
+from gridpact.community.billing.run_log import read_runs
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
-from gridpact.community.periods.run_log import read_runs
-from gridpact.community.restore import confirm_restore
 from gridpact.community.views.bank_files import check_files
 
 FILES = "/office/payments/files"
@@ -49,7 +49,7 @@ def original(tmp_path_factory):
 
 @pytest.fixture
 def own(original, tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     with support.serve_mail() as server:
         yield support.copy_community(original, tmp_path, server, payout_after_collection="true")
 

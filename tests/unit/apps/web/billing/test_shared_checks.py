@@ -27,12 +27,12 @@ from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles
 from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.payments import RecordCashPayment
 from gridpact.community.actions.requests import Request
+from gridpact.community.backups.targets.types import Target
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of, entries_of
-from gridpact.community.targets.types import Target
 from gridpact.community.views.held_documents import find_hidden
 
 RUN = f"/office/closing/{JUNE}/run"

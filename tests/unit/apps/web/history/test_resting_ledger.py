@@ -12,7 +12,7 @@ from gridpact.community.views.energy import service
 
 @pytest.fixture
 def office(tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.ledger_cache._CLOCK_STEP_NS", -(10**18))
+    monkeypatch.setattr("gridpact.community.ledger.cache._CLOCK_STEP_NS", -(10**18))
     monkeypatch.setattr("gridpact.apps.web.data.history.IDLE_S", 3600)
     office = new_office(tmp_path)
     month(office)

@@ -20,8 +20,8 @@ from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.energy import cache
 from gridpact.community.views.energy.types import add_totals, sum_by_month
 from gridpact.core.errors import InputError

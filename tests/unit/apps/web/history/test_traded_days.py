@@ -90,7 +90,7 @@ def test_market_blocks_keep_the_office_records_and_update_the_entries(folder, op
 
 def test_the_warm_up_loads_no_engine_beside_that_of_the_node(folder, open_folder, monkeypatch):
     source = open_folder(folder).community.source
-    monkeypatch.delattr("gridpact.community.ledger_cache.LiveLedger")
+    monkeypatch.delattr("gridpact.community.ledger.cache.LiveLedger")
     source.prepare_writing()
 
 

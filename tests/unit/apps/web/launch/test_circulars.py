@@ -16,11 +16,11 @@ from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
-from gridpact.community.membership.circulars import read_circulars
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.preferences import Preferences, save_preferences
+from gridpact.community.backups.restore import mark_as_backup
+from gridpact.community.members.circulars import read_circulars
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.preferences import Preferences, save_preferences
 from gridpact.community.office import Office
-from gridpact.community.restore import mark_as_backup
 from gridpact.community.views.member_export import export_member
 
 PAGE = "/office/launch/letters"

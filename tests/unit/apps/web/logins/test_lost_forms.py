@@ -19,7 +19,7 @@ from gridpact.apps.web import drafts
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.auth import FRESH_S
 from gridpact.apps.web.form_filling import fill_form
-from gridpact.community.membership.change_requests import list_pending_requests
+from gridpact.community.members.change_requests import list_pending_requests
 
 ADDRESS, BANK, SEND = "/me/details/address", "/me/details/bank", "Send request"
 STREET = '"><b>Weg & 7'

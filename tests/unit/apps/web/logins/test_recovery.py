@@ -11,9 +11,9 @@ from tests.unit.apps.web.office_client import clicking
 
 from gridpact.apps.web.duties import build_roster
 from gridpact.apps.web.rate_limit import FREE
-from gridpact.community import agents
 from gridpact.community.actions import office_key
 from gridpact.community.office import KEY, Office
+from gridpact.community.trading import agents
 from gridpact.core.errors import StoreError
 from gridpact.node.signer.keyfile import public_key, unlock
 

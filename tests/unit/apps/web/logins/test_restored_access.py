@@ -21,8 +21,8 @@ from gridpact.apps.web.restored_accounts import open_accounts
 from gridpact.apps.web.second_factor.store import create_backup_codes, use_backup_code
 from gridpact.community.actions.backups.archives import stream_archive
 from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.backups.restore import LOST_DECISIONS, MARK, finish_restore
 from gridpact.community.office import Office
-from gridpact.community.restore import LOST_DECISIONS, MARK, finish_restore
 
 NOW = datetime(2026, 12, 3, tzinfo=UTC)
 BACKUPS = "/office/settings/backups"

@@ -24,8 +24,8 @@ from tests.unit.apps.web.office_client import clicking, press, words_of
 
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.office import Office
-from gridpact.community.restore import confirm_restore
 from gridpact.community.views.energy.day_table import DayTable
 from gridpact.community.views.energy.member_sums import sum_period
 from gridpact.community.views.news import list_news

@@ -18,8 +18,8 @@ from gridpact.apps.client.outlook import GridLimit, Outlook
 from gridpact.apps.meter.home_assistant import build_discovery
 from gridpact.apps.web.data.spare_power import forecast_spare_power
 from gridpact.community.actions.battery_reports import report_battery
-from gridpact.community.membership.battery_reports import list_battery_reports
-from gridpact.community.membership.preferences import read_all_preferences
+from gridpact.community.members.battery_reports import list_battery_reports
+from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.office import Office
 
 PAGE = "/me/schedule"

@@ -22,10 +22,10 @@ from gridpact.apps.web.member.payment_state import describe_payment, sum_open_am
 from gridpact.community.actions.bookings import book
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close
+from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.write_offs import write_off
-from gridpact.community.periods.issue_log import read_bills
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.community.views.verification import verify_document
 from gridpact.ledger.kernel.proofs import ProofError

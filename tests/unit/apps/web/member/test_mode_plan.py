@@ -12,8 +12,8 @@ from tests.unit.apps.web.member.test_schedule import create_token
 
 from gridpact.apps.client.outlook import Outlook
 from gridpact.apps.meter.home_assistant import build_discovery
-from gridpact.community.membership.battery_plans import find_mode_plan
-from gridpact.community.membership.battery_reports import (
+from gridpact.community.members.battery_plans import find_mode_plan
+from gridpact.community.members.battery_reports import (
     expire_battery_reports,
     list_battery_reports,
 )

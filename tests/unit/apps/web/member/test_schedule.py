@@ -20,13 +20,13 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from gridpact.apps.client.messages import compute_request_digest
 from gridpact.apps.web.templating import build_environment
 from gridpact.apps.web.words import Words
-from gridpact.community.membership.battery_reports import (
+from gridpact.community.members.battery_reports import (
     extend_battery_history,
     list_battery_reports,
     read_battery_report,
     save_battery_report,
 )
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.views.member_export import export_member
 from gridpact.ledger.rules.grid_limits import list_limits

@@ -18,8 +18,8 @@ from gridpact.community.actions import contract_steps as actions
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.contracts import notices
 from gridpact.community.contracts.listing import describe_contracts
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.core.errors import InputError, Problem
 from gridpact.node.signer.keyfile import unlock

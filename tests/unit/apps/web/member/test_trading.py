@@ -16,9 +16,9 @@ from tests.unit.apps.web.office_client import words_of
 from gridpact.apps.web import passwords
 from gridpact.apps.web.member import agent
 from gridpact.apps.web.member.instruction_form import build_form, list_groups, read_changes
-from gridpact.community.agents import read_instructions
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
+from gridpact.community.trading.agents import read_instructions
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Translator
 from gridpact.operations.agents.contract import load_agent

@@ -14,13 +14,13 @@ from tests.unit.apps.web.office_client import words_of
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.rate_limit import FREE
 from gridpact.community.invoicing.types import Mandate
-from gridpact.community.membership.applications import (
+from gridpact.community.members.applications import (
     FILE,
     erase_applications,
     list_pending,
     set_accepting,
 )
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 
 CREDITOR = "AT61ZZZ01234567890"
 BEN_KERN = {

@@ -12,11 +12,11 @@ from tests.unit.community.views.test_checks import write_statement
 
 from gridpact.apps.web.office.members import listing
 from gridpact.community.actions.bookings import book
-from gridpact.community.agents import read_instructions
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.keys import holds_own_key
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.keys import holds_own_key
 from gridpact.community.office import Office
 from gridpact.community.readings.staleness import find_stale_days
+from gridpact.community.trading.agents import read_instructions
 from gridpact.node.signer.keyfile import SigningKey
 
 IBAN = "AT611904300234573201"

@@ -19,7 +19,7 @@ from tests.support.sepa_office import build_office
 from gridpact.community.actions.change_requests import RequestChange
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.requests import Request
-from gridpact.community.membership.applications import store_application
+from gridpact.community.members.applications import store_application
 
 DAY = date(2026, 6, 30)
 NOW, LINK = noon(DAY), f"{ADDRESS}/office/members/applications"

@@ -19,9 +19,9 @@ from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.auth import FRESH_S
-from gridpact.community.membership.change_requests import list_own_requests
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.preferences import Preferences, read_preferences
+from gridpact.community.members.change_requests import list_own_requests
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.preferences import Preferences, read_preferences
 from gridpact.community.office import Office
 
 TABLE = f"{sepa_office.TABLE}\n1;Ada Moser;AT5;Verbrauch;01.08.2026;;{ADA_IBAN};M-1;10.01.2026"

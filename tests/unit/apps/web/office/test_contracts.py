@@ -23,7 +23,7 @@ from tests.unit.apps.web.office_client import clicking, ended, words_of
 from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.contracts.records import find_contract
-from gridpact.community.membership.contract_parties import list_contracts
+from gridpact.community.members.contract_parties import list_contracts
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.node.signer.keyfile import unlock
 

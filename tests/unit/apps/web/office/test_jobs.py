@@ -20,10 +20,10 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import build_form
 from gridpact.apps.web.office import progress
 from gridpact.community.actions import billing, entries
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.requests import select_requests
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.entries import list_entries
 from gridpact.community.views.books.records import read_records
 from gridpact.core.errors import StoreError

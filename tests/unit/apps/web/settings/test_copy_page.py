@@ -20,15 +20,15 @@ from gridpact.apps.web.target_form import ADDRESS, PASSWORD, USER, read_target
 from gridpact.community.actions.backups import target_copier
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.office_key import new_code
-from gridpact.community.demo_guard import DEMO
-from gridpact.community.targets.local_state import (
+from gridpact.community.backups.targets.local_state import (
     CHOICE,
     Choice,
     open_local_store,
     read_choice,
     read_target_status,
 )
-from gridpact.community.targets.types import Target
+from gridpact.community.backups.targets.types import Target
+from gridpact.community.demo_guard import DEMO
 from gridpact.node.office_copy import status
 
 SAVE, SECRET = "Test and save", "blue heron 5"

@@ -34,11 +34,11 @@ from gridpact.community.actions.backups.target_copier import (
     update_target,
 )
 from gridpact.community.actions.office_key import new_code
-from gridpact.community.membership.directory import read_people
+from gridpact.community.backups.restore import read_restore
+from gridpact.community.backups.targets.local_state import Choice, read_target_status
+from gridpact.community.backups.targets.types import Target
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
-from gridpact.community.restore import read_restore
-from gridpact.community.targets.local_state import Choice, read_target_status
-from gridpact.community.targets.types import Target
 from gridpact.node.duty_key import DUTY_KEY
 
 NAME, MEMBER_PASSWORD = 'Sonne <i>"Süd"</i>', "ada's own password"

@@ -37,8 +37,9 @@ from gridpact.community.actions.imports.importer import import_of, keep_findings
 from gridpact.community.actions.imports.inbox import process_inbox
 from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.ledger_days import energy_of, settled_day
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.copies import erase_copies, list_remaining
@@ -46,7 +47,6 @@ from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.readings.inbox import HELD, Reason, describe_held, describe_held_days
 from gridpact.community.readings.message_log import read_logged_cancellations, read_logged_files
 from gridpact.community.readings.silent_plants import check_plants
-from gridpact.community.restore import confirm_restore
 from gridpact.community.views.checks import check_drafts
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange
@@ -121,7 +121,7 @@ def found_trading(parent, table):
 def test_pieces_are_billed_and_corrected_like_a_table_even_after_a_restore(
     tmp_path, monkeypatch, found
 ):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     clean, files = found(tmp_path, TABLE).folder, list_deliveries(POINTS, DAYS)
     lost = shutil.copytree(clean, tmp_path / "lost")
     table = write_clean_table(tmp_path / "clean.csv", POINTS, DAYS)
@@ -414,7 +414,7 @@ def test_close_asks_about_an_unbalanced_allocation_and_about_held_files(tmp_path
 
 
 def test_a_one_sided_correction_of_an_invoiced_day_is_reported(tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     table = TABLE.replace(";von;", ";von;bis;").replace("29.11.2026;", "29.11.2026;30.11.2026;")
     folder, january = new_office(tmp_path, table).folder, date(2027, 1, 5)
     shares = {ADA: 20, BEN: 0, SUN: 20}

@@ -44,7 +44,7 @@ from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.requests import Request
 from gridpact.community.database.operator_totals import read_operator_totals
 from gridpact.community.ledger_days import energy_of
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.copies import list_remaining
@@ -139,7 +139,7 @@ def write_swiss_month():
 def test_a_month_with_totals_and_a_correction_closes_without_a_decision(
     tmp_path, monkeypatch, write, member
 ):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     folder = new_office(tmp_path, TABLE.replace("29.11.", "01.11.")).folder
     profiles, checks, correction = write()
     # Totals that arrive before some of their readings contradict nothing.

@@ -21,8 +21,8 @@ from gridpact.community.banking import BankRow, Payment
 from gridpact.community.database import invoices
 from gridpact.community.database.bank import Entry, State, save_entry
 from gridpact.community.database.connection import write_database
-from gridpact.community.ledger_disk import MEMBER_SLOTS, ArchiveIndex
-from gridpact.community.ledger_trial import TrialState
+from gridpact.community.ledger.disk import MEMBER_SLOTS, ArchiveIndex
+from gridpact.community.ledger.trial import TrialState
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
 from gridpact.community.payments.balances import dues
 from gridpact.community.views.energy.service import History
@@ -172,7 +172,7 @@ def test_a_trial_can_delete_an_entry_on_disk(folders):
 
 
 def test_monthly_steps_read_no_entry_on_disk(folder, monkeypatch):
-    monkeypatch.delattr("gridpact.community.ledger_disk.read_ledger")
+    monkeypatch.delattr("gridpact.community.ledger.disk.read_ledger")
     run("community", "status", folder)
     trade(folder, 34, 2)
     run("community", "import", folder, day_file(folder.parent, day(33)))

@@ -29,13 +29,13 @@ from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.actions.registration.update import update_of
+from gridpact.community.billing.issue_log import DOCUMENTS, read_bills
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balance_report import open_lines
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.batches import prepare, take_back
-from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.errors import InputError
 from gridpact.ledger.days.types import DocumentCount, count_key
 from gridpact.ledger.kernel import Account, account_key

@@ -31,10 +31,10 @@ from gridpact.community.actions.issuance import issue
 from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.close import close, preview_closed_bills
 from gridpact.community.actions.members import ImportMembers
+from gridpact.community.billing import pdf_files
+from gridpact.community.billing.issue_log import issued_documents
+from gridpact.community.billing.mail import compose_body, letters_of
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods import pdf_files
-from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.periods.mail import compose_body, letters_of
 from gridpact.community.settings import example
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
@@ -72,7 +72,7 @@ def edit_settings(office, old, new):
 def set_town(office, town):
     rows = f"Ada Moser;{ADA};Verbrauch;\nSun GmbH;{SUN};Erzeugung;{town}\n"
     # The font was still installed when the table was read.
-    with mock.patch("gridpact.community.membership.cells.is_printable", return_value=True):
+    with mock.patch("gridpact.community.members.cells.is_printable", return_value=True):
         join(office, f"Name;Zählpunkt;Richtung;Ort\n{rows}")
 
 

@@ -20,12 +20,12 @@ from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.actions.issuance.issue import total_nano
 from gridpact.community.actions.issuance.lost_documents import Sources
 from gridpact.community.actions.manual_rows import AddManualRow
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.correction_reasons import read_pending_reasons
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of, write_pdf
 from gridpact.community.invoicing.received_pdf import read_pdf
 from gridpact.community.office import KEY
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.codec import sha256
 from gridpact.ledger.days.types import IssuedDocument
 from gridpact.node.signer.keyfile import unlock
@@ -36,7 +36,7 @@ JANUARY = date(2027, 1, 3)
 
 @pytest.fixture
 def office(tmp_path, monkeypatch):
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
     return copy_office(corrected.invoice_two_months, tmp_path)
 
 

@@ -29,10 +29,10 @@ from gridpact.community.actions.issuance.close import close, preview
 from gridpact.community.actions.issuance.issue import total_nano
 from gridpact.community.actions.issuance.lost_documents import Sources
 from gridpact.community.actions.unrecorded import RecoverDocuments
+from gridpact.community.billing.issue_log import issued_documents, read_bills
 from gridpact.community.invoicing import pdf
 from gridpact.community.invoicing.readings_claim import ReadingsClaim
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents, read_bills
 from gridpact.community.trading.market_days import plan_day_billing
 from gridpact.community.views.verification import verify_document
 from gridpact.core.codec import sha256
@@ -61,7 +61,7 @@ def _typeset_only_adas(monkeypatch):
         is_adas = document.member.name == "Ada Moser"
         return pdf.write_pdf(document, attachments, **options) if is_adas else b"%PDF"
 
-    monkeypatch.setattr("gridpact.community.periods.pdf_files.write_pdf", write_pdf)
+    monkeypatch.setattr("gridpact.community.billing.pdf_files.write_pdf", write_pdf)
 
 
 def verify(folder, document):

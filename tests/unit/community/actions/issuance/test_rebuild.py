@@ -8,10 +8,10 @@ from tests.support.community_folder import TODAY, month
 
 from gridpact.community.actions.issuance.close import close
 from gridpact.community.actions.issuance.rebuild import rebuild_period
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.json_lists import write_list
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

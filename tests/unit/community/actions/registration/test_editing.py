@@ -19,18 +19,18 @@ from gridpact.community.actions.registration.admission import (
 from gridpact.community.actions.registration.editing import plan_edit
 from gridpact.community.actions.registration.update import apply_update
 from gridpact.community.invoicing.types import Mandate
-from gridpact.community.membership import applications
-from gridpact.community.membership.applications import (
+from gridpact.community.members import applications
+from gridpact.community.members.applications import (
     find_application,
     find_approved,
     is_accepting,
     list_pending,
     store_application,
 )
-from gridpact.community.membership.directory import read_people, write_people
-from gridpact.community.membership.enrolment import require_enrolled
-from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.sites import Site
+from gridpact.community.members.directory import read_people, write_people
+from gridpact.community.members.enrolment import require_enrolled
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.sites import Site
 from gridpact.community.office import Office
 from gridpact.community.readings.staleness import find_stale_days
 from gridpact.core.errors import InputError

@@ -25,10 +25,10 @@ from gridpact.community.actions.billing import CancelDocument, ClosePeriod
 from gridpact.community.actions.manual_rows import AddManualRow
 from gridpact.community.actions.opening_balances import SetOpeningBalances
 from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.manual_rows import read_manual_rows
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.questions import list_questions
@@ -49,7 +49,7 @@ UNMARKED = f"2;Roof;{SUN};Erzeugung;{DAYS};{OWN_IBAN};\n"
 @pytest.fixture(autouse=True)
 def without_pdfs_in_december():
     with (
-        patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF"),
+        patch("gridpact.community.billing.pdf_files.write_pdf", lambda *_, **__: b"%PDF"),
         clock_at(date(2026, 12, 5)),
     ):
         yield

@@ -5,8 +5,8 @@ from __future__ import annotations
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, day_file, join, new_office, take
 
 from gridpact.community.actions.registration.update import update_of
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.enrolment import require_enrolled
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.enrolment import require_enrolled
 from gridpact.community.office import Office
 
 HEAD = "member number;name;meter;direction;tariff\n"

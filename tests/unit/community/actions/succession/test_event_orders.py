@@ -14,8 +14,8 @@ from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import JANUARY, trade
 
 from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER, Office
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.ledger.kernel import Account
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger

@@ -19,7 +19,7 @@ from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.actions.succession import move as steps
 from gridpact.community.actions.succession.parts import divide_entries
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MOVE, OFFICE, Office, is_moving
 from gridpact.community.views.member_export import export_member
 from gridpact.core.errors import InputError

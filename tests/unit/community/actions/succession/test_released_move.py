@@ -10,8 +10,8 @@ from tests.released.recordings import PASSPHRASE, copy_private
 from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.billing.issue_log import read_bills, read_closed_bills
 from gridpact.community.office import Office
-from gridpact.community.periods.issue_log import read_bills, read_closed_bills
 from gridpact.community.views.verification import verify_document
 
 FIRST_DAY = date(2024, 10, 31)

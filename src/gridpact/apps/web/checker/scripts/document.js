@@ -49,7 +49,7 @@ function nano(text) {
 
 const partOf = (isEnergy, isEarly) => (isEarly ? "corrections" : isEnergy ? "energy" : "charges");
 
-/** Return the document of a ledger line, as `gridpact.community.bill_items` does. */
+/** Return the document of a ledger line, as `gridpact.community.billing.bill_items` does. */
 function purposeOf({ start, kind, reference }) {
   if (!start) return "";
   if (kind !== PREMIUM) return PURPOSES[kind];

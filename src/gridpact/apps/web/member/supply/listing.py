@@ -15,7 +15,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.contracts.listing import check_vat_status, has_price
 from gridpact.community.contracts.supplier_duties import list_duty_warnings
 from gridpact.community.member_types import Holding
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.views.contracts.savings import Estimate, estimate_saving
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

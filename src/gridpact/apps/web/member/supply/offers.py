@@ -16,7 +16,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions import contract_steps as actions
 from gridpact.community.contracts.clauses import choose_clauses, list_clauses, suggest_notice_days
-from gridpact.community.mail_server import address_of
+from gridpact.community.mail.server import address_of
 from gridpact.community.member_types import Person
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT

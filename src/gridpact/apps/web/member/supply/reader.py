@@ -11,8 +11,8 @@ from litestar.exceptions import NotFoundException
 from gridpact.community.contracts.notices import describe_step, format_share, list_steps
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.member_types import Holding, Person
-from gridpact.community.membership.contract_parties import list_contracts
-from gridpact.community.membership.terms import ledger_point_id
+from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import InputError

@@ -14,9 +14,9 @@ from gridpact.apps.web.member.supply.reader import PATH, ContractReader
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.contracts import SignContractStep, SignedStep
-from gridpact.community.agents import may_sign_for
-from gridpact.community.membership.keys import is_key_suspended
+from gridpact.community.members.keys import is_key_suspended
 from gridpact.community.office import Office
+from gridpact.community.trading.agents import may_sign_for
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

@@ -26,10 +26,10 @@ from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import ClosePeriod
 from gridpact.community.actions.types import Plan
+from gridpact.community.billing.design import read_design, read_logo
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing import Document, write_pdf
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.periods.design import read_design, read_logo
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange
 

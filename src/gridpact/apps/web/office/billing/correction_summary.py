@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.apps.web.charts.plot import Plot
+    from gridpact.community.billing.drafts import Kind
     from gridpact.community.office import Office
-    from gridpact.community.periods.billing import Kind
     from gridpact.community.views.corrected_totals import PeriodTotal
     from gridpact.community.views.correction_plan import CorrectionPlan
     from gridpact.community.views.value_changes import ValueChange

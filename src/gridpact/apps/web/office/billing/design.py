@@ -16,11 +16,11 @@ from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import SaveDesign
+from gridpact.community.billing.design import Design, build_sample, read_design, read_logo
+from gridpact.community.billing.mail import compose_body
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.logo import BYTES_MAX, convert_logo
 from gridpact.community.invoicing.pdf import MissingFontError, draw_first_page
-from gridpact.community.periods.design import Design, build_sample, read_design, read_logo
-from gridpact.community.periods.mail import compose_body
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

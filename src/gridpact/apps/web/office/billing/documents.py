@@ -23,8 +23,8 @@ from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_perio
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.mail import by_hand, letters_of
+from gridpact.community.billing.issue_log import DOCUMENTS
+from gridpact.community.billing.mail import by_hand, letters_of
 from gridpact.community.views.office_copy import require_copied
 from gridpact.community.views.open_amounts import list_debts
 from gridpact.community.views.periods import State

@@ -17,7 +17,7 @@ from gridpact.energy.tables.calendar import FIRST_DATE
 if TYPE_CHECKING:
     from datetime import date
 
-    from gridpact.community.membership.timeline import Entry
+    from gridpact.community.members.timeline import Entry
     from gridpact.community.office import Office
     from gridpact.community.views.timeline_questions import Steps
 

@@ -16,10 +16,8 @@ from gridpact.apps.web.office.billing.periods import PATH, Period
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing import MarkDelivered, SendDocuments
-from gridpact.community.json_lists import read_list
-from gridpact.community.mail_server import address_of
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.mail import (
+from gridpact.community.billing.issue_log import DOCUMENTS
+from gridpact.community.billing.mail import (
     SENT,
     DeliveryRecord,
     Letter,
@@ -27,6 +25,8 @@ from gridpact.community.periods.mail import (
     letters_of,
     list_paper_members,
 )
+from gridpact.community.json_lists import read_list
+from gridpact.community.mail.server import address_of
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

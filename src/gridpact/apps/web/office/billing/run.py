@@ -33,10 +33,10 @@ from gridpact.community.actions.monthly_run.approval import (
 from gridpact.community.actions.monthly_run.steps import Report, read_step_findings
 from gridpact.community.actions.payments import CreateBankFiles
 from gridpact.community.actions.requests import Request
+from gridpact.community.backups.targets.local_state import read_choice
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.findings import Level
 from gridpact.community.payments.held_files import locate_file
-from gridpact.community.periods.run_log import read_runs
-from gridpact.community.targets.local_state import read_choice
 from gridpact.community.views.bank_files import list_missed_payments
 from gridpact.community.views.monthly_run import BANK_CODES, find_current_period, list_open_periods
 from gridpact.community.views.periods import State

@@ -15,14 +15,14 @@ from gridpact.community.actions.issuance.readiness import remember_draft
 from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
 from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.types import Plan, compute_digest
+from gridpact.community.backups.restore import is_restored
+from gridpact.community.backups.targets.local_state import read_target_status
+from gridpact.community.billing.design import read_design
+from gridpact.community.billing.issue_log import DOCUMENTS
+from gridpact.community.billing.run_log import Run, read_runs
 from gridpact.community.findings import Finding, Level
-from gridpact.community.membership.change_requests import list_pending_requests
-from gridpact.community.periods.design import read_design
-from gridpact.community.periods.issue_log import DOCUMENTS
-from gridpact.community.periods.run_log import Run, read_runs
+from gridpact.community.members.change_requests import list_pending_requests
 from gridpact.community.readings.inbox import list_held
-from gridpact.community.restore import is_restored
-from gridpact.community.targets.local_state import read_target_status
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.monthly_run import check_bank_records
 from gridpact.community.views.office_copy import describe_state, list_held_back

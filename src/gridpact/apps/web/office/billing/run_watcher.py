@@ -29,10 +29,10 @@ from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.payments import BookPayments
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
+from gridpact.community.billing.run_log import Run, read_runs
 from gridpact.community.invoicing import Party
-from gridpact.community.mail_server import Mailer, address_of
+from gridpact.community.mail.server import Mailer, address_of
 from gridpact.community.payments.approval_summaries import read_requests
-from gridpact.community.periods.run_log import Run, read_runs
 from gridpact.community.views.monthly_run import is_backup, list_open_periods
 from gridpact.community.views.periods import State
 from gridpact.core.errors import GridpactError, InputError

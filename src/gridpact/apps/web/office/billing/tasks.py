@@ -8,8 +8,8 @@ from gridpact.apps.web.office.billing import questions
 from gridpact.apps.web.office.billing.periods import PATH, Period, check_periods, iterate_periods
 from gridpact.apps.web.office.billing.unrecorded import UNRECORDED
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.periods.mail import by_hand, letters_of
-from gridpact.community.periods.run_log import read_runs
+from gridpact.community.billing.mail import by_hand, letters_of
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.views.periods import State
 from gridpact.community.views.unrecorded import (
     describe_unknown_rows,

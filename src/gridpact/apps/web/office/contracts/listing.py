@@ -21,7 +21,7 @@ from gridpact.community.contracts.listing import (
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.contracts.records import find_holding
 from gridpact.community.contracts.supplier_duties import describe_organiser_duties
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.community.office import Office
 from gridpact.community.views.books.tables import write_csv, write_workbook
 from gridpact.community.views.contracts.grid_export import tabulate_shares

@@ -22,7 +22,7 @@ from gridpact.community.contracts.listing import ContractRow, describe_pending, 
 from gridpact.community.contracts.notices import describe_step, list_steps
 from gridpact.community.contracts.records import find_holding
 from gridpact.community.member_types import Person
-from gridpact.community.membership.terms import point_id
+from gridpact.community.members.terms import point_id
 from gridpact.community.office import Office
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import InputError

@@ -26,7 +26,7 @@ from gridpact.community.actions.backups.schedule import (
     read_schedule,
 )
 from gridpact.community.actions.launch import SwitchLaunchReminder, record_address_test
-from gridpact.community.targets.local_state import read_target_status
+from gridpact.community.backups.targets.local_state import read_target_status
 from gridpact.community.views.launch import (
     AddressTest,
     has_legal_notice,

@@ -17,7 +17,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.roles import describe_invitation
 from gridpact.community.invoicing import Party
-from gridpact.community.mail_server import address_of, send_text
+from gridpact.community.mail.server import address_of, send_text
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import SECONDS_PER_DAY

@@ -27,15 +27,15 @@ from gridpact.community.actions.registration.admission import (
     compose_mandate,
     propose_fields,
 )
-from gridpact.community.membership.applications import (
+from gridpact.community.members.applications import (
     Application,
     find_application,
     is_accepting,
     list_pending,
 )
-from gridpact.community.membership.change_requests import list_pending_requests
-from gridpact.community.membership.fields import count_points
-from gridpact.community.membership.requested_values import KIND_LABELS
+from gridpact.community.members.change_requests import list_pending_requests
+from gridpact.community.members.fields import count_points
+from gridpact.community.members.requested_values import KIND_LABELS
 from gridpact.core.text.translation import Message
 
 APPLICATIONS = f"{PATH}/applications"

@@ -18,9 +18,9 @@ from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.change_requests import ApproveChange, RejectChange, ReportChange
-from gridpact.community.membership.change_requests import ChangeRequest, find_request
-from gridpact.community.membership.fields import LABELS, Fields
-from gridpact.community.membership.requested_values import KIND_LABELS, read_values, resolve_values
+from gridpact.community.members.change_requests import ChangeRequest, find_request
+from gridpact.community.members.fields import LABELS, Fields
+from gridpact.community.members.requested_values import KIND_LABELS, read_values, resolve_values
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

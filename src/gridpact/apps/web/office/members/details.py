@@ -20,11 +20,11 @@ from gridpact.apps.web.office.members.rows import read_standings
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.supplier_form import handle_supplier_form
-from gridpact.community.membership.applications import find_approved
-from gridpact.community.membership.change_requests import list_own_requests
-from gridpact.community.membership.fields import LABELS, format_details, format_point
-from gridpact.community.membership.preferences import read_preferences
-from gridpact.community.membership.requested_values import KIND_LABELS
+from gridpact.community.members.applications import find_approved
+from gridpact.community.members.change_requests import list_own_requests
+from gridpact.community.members.fields import LABELS, format_details, format_point
+from gridpact.community.members.preferences import read_preferences
+from gridpact.community.members.requested_values import KIND_LABELS
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.labels import KINDS, STATES, name_row
 from gridpact.community.views.books.statements import compute_account_statements

@@ -18,8 +18,8 @@ from gridpact.community.actions.members import EditMember, compute_version
 from gridpact.community.actions.registration.editing import end_membership
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
-from gridpact.community.membership.fields import format_member
-from gridpact.community.membership.vat_statuses import format_statuses
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.vat_statuses import format_statuses
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message

@@ -23,7 +23,7 @@ from gridpact.community.actions.member_devices import (
     RevokeMeterKey,
     SuspendMemberKey,
 )
-from gridpact.community.membership.keys import (
+from gridpact.community.members.keys import (
     is_key_pending,
     is_key_suspended,
     needs_key_approval,

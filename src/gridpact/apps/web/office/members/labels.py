@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import date
 from decimal import Decimal
 
-from gridpact.community.membership.vat_statuses import split_statuses
+from gridpact.community.members.vat_statuses import split_statuses
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, join_messages
 

@@ -14,8 +14,8 @@ from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.rows import MemberRow, list_rows
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.membership.applications import list_pending
-from gridpact.community.membership.change_requests import list_pending_requests
+from gridpact.community.members.applications import list_pending
+from gridpact.community.members.change_requests import list_pending_requests
 from gridpact.community.views.energy.types import add_totals
 from gridpact.core.text.translation import Message
 

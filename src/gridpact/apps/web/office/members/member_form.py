@@ -19,8 +19,8 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.registration.editing import Edit, list_buses
 from gridpact.community.actions.types import Action, ActionOutcome
 from gridpact.community.member_types import Person
-from gridpact.community.membership.applications import Application
-from gridpact.community.membership.fields import (
+from gridpact.community.members.applications import Application
+from gridpact.community.members.fields import (
     GROUP_FROM,
     LABELS,
     MEMBER_LABELS,

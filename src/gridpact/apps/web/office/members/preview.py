@@ -11,9 +11,9 @@ from typing import NamedTuple
 from gridpact.apps.web.office.members.labels import Value, describe_value
 from gridpact.community.actions.registration.update import Update
 from gridpact.community.member_types import Member, key_of
-from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import LABELS, Fields, format_details, format_point
-from gridpact.community.membership.sites import Site
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import LABELS, Fields, format_details, format_point
+from gridpact.community.members.sites import Site
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message

@@ -13,7 +13,7 @@ from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.payments.amount_links import choose_next_step
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.member_types import Member, Person
-from gridpact.community.membership.sites import Site
+from gridpact.community.members.sites import Site
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.completeness import assess_days
 from gridpact.community.views.energy.types import Totals

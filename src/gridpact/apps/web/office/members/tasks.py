@@ -6,9 +6,9 @@ from datetime import datetime
 
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.membership.applications import list_pending
-from gridpact.community.membership.change_requests import list_pending_requests
-from gridpact.community.membership.requested_values import KIND_LABELS
+from gridpact.community.members.applications import list_pending
+from gridpact.community.members.change_requests import list_pending_requests
+from gridpact.community.members.requested_values import KIND_LABELS
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 

@@ -24,13 +24,13 @@ from gridpact.community.actions.payments import (
     list_left_out,
 )
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.backups.restore import require_confirmed_restore
+from gridpact.community.billing.run_log import read_runs
 from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import find_batches
 from gridpact.community.payments.debit_history import UNKNOWN_REASON
 from gridpact.community.payments.held_files import list_bank_files, locate_file
 from gridpact.community.payments.unexecuted import count_unexecuted
-from gridpact.community.periods.run_log import read_runs
-from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.views.bank_files import FILE_RESTORED, check_files
 from gridpact.community.views.checks import check_batches
 from gridpact.community.views.finances import Finances

@@ -28,8 +28,8 @@ from gridpact.community.actions.reminders import (
     identify_reminder,
 )
 from gridpact.community.actions.types import Progress
-from gridpact.community.mail_server import address_of
-from gridpact.community.periods.mail import list_paper_members
+from gridpact.community.billing.mail import list_paper_members
+from gridpact.community.mail.server import address_of
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.finances import Finances

@@ -6,7 +6,7 @@ from datetime import date, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.mailbox.state import check_mailbox
+from gridpact.community.mail.mailbox.state import check_mailbox
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.inbox import list_held
 from gridpact.community.readings.settlement import awaits_files

@@ -17,13 +17,13 @@ from gridpact.community.actions.readings import ProcessInbox
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.demo_guard import is_demo
+from gridpact.community.ledger.witness_rules import find_keyless_witness
 from gridpact.community.ledger_days import unsettled_days
-from gridpact.community.mailbox.state import read_state
+from gridpact.community.mail.mailbox.state import read_state
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
 from gridpact.community.readings.formats import list_format_files
 from gridpact.community.readings.inbox import is_complete, list_held, scan_inbox
-from gridpact.community.witness_rules import find_keyless_witness
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 from gridpact.ledger.oversight.pending import list_pending_days

@@ -18,7 +18,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context, get_finan
 from gridpact.community.actions.shares import SetShares
 from gridpact.community.database.shares import ShareKind
 from gridpact.community.member_types import Holding
-from gridpact.community.membership.directory import read_people
+from gridpact.community.members.directory import read_people
 from gridpact.community.payments.other_items import read_shares
 from gridpact.community.views.books.shares import AMOUNTS, list_holders
 from gridpact.core.errors import InputError

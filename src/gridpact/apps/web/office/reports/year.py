@@ -13,8 +13,8 @@ from gridpact.apps.web.office.reports.energy import plot_energy
 from gridpact.apps.web.office.reports.money import list_months, plot_money
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
+from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.year_lock import read_locked_year
-from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.export import list_active_accounts

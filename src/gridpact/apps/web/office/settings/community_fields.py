@@ -25,7 +25,7 @@ from gridpact.apps.web.office.settings.fields import Dating, Field
 from gridpact.community.invoicing import Party
 from gridpact.community.invoicing.qr_bill import is_qr_iban
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
-from gridpact.community.mail_server import address_of
+from gridpact.community.mail.server import address_of
 from gridpact.community.settings import CO2_MAX, MINIMUM_AMOUNT_MAX, Settings
 from gridpact.core.text.translation import Message, Translator, list_languages
 

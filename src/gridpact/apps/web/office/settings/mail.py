@@ -22,7 +22,7 @@ from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.demo_guard import require_real
 from gridpact.community.invoicing import Party
-from gridpact.community.mail_server import send_text
+from gridpact.community.mail.server import send_text
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

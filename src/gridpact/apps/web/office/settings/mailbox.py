@@ -23,8 +23,8 @@ from gridpact.apps.web.office.settings.fields import Field, Group, Timeline, rea
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.mailbox import FetchMail
 from gridpact.community.demo_guard import require_real
-from gridpact.community.mail_password import has_mail_password
-from gridpact.community.mailbox.state import check_mailbox, describe_ignored, read_state
+from gridpact.community.mail.mailbox.state import check_mailbox, describe_ignored, read_state
+from gridpact.community.mail.password import has_mail_password
 from gridpact.community.settings import SENDER_PATTERN
 from gridpact.core.text.translation import Message
 

@@ -15,6 +15,7 @@ from gridpact.community.actions.backups.schedule import (
     read_last_backup,
     read_schedule,
 )
+from gridpact.community.backups.restore import read_restore
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.governance.fee_checks import find_fee_proposal, list_unagreed_fees
 from gridpact.community.governance.price_checks import (
@@ -22,7 +23,6 @@ from gridpact.community.governance.price_checks import (
     list_unagreed_prices,
 )
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.restore import read_restore
 from gridpact.community.settings import Settings, get_status_on
 from gridpact.community.views.anchoring import check_anchors
 from gridpact.community.views.office_copy import (

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 from gridpact.community.actions.office_copy import check_release, hash_files
 from gridpact.community.actions.types import compute_digest
+from gridpact.community.backups.restore import read_restore
+from gridpact.community.backups.targets.local_state import read_failure
 from gridpact.community.findings import Finding
-from gridpact.community.restore import read_restore
-from gridpact.community.targets.local_state import read_failure
 from gridpact.community.views import office_copy
 from gridpact.core.text.translation import Message
 from gridpact.node.office_copy.status import CopyStatus

@@ -1,0 +1,98 @@
+"""Notes on a trading community's documents: grid energy for comparison, certificates, carbon."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from gridpact.core.model import CarbonStatement
+from gridpact.core.model.certificates import DailyUse
+from gridpact.core.text.translation import Energy, Message, Money
+from gridpact.core.units import UG_PER_KG, money_nano
+from gridpact.ledger.certificates.keys import use_key
+from gridpact.ledger.days.trading import PRO_RATA_SINCE
+from gridpact.ledger.rules.keys import carbon_key
+from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.billing.drafts import Kind, Row
+    from gridpact.community.invoicing.types import Day
+    from gridpact.community.office import Office
+
+
+def note_market(
+    office: Office, member: str, kind: Kind, rows: Sequence[Row], days: Sequence[Day]
+) -> Iterator[Message]:
+    """Yield the notes below the rows of an invoice or a credit note."""
+    items = {row.item for row in rows}
+    if "energy" in items:
+        yield Message("Energy prices are means, weighted by the energy of each interval.")
+    if "grid-energy" not in items:
+        yield from _note_grid_energy(office, kind, days)
+    if kind == "invoice":
+        yield from _note_origin(office, member, days)
+
+
+def _note_grid_energy(office: Office, kind: Kind, days: Sequence[Day]) -> Iterator[Message]:
+    """State the energy that the member settles with its own supplier, at the market's tariffs."""
+    if not (energy_wh := sum(day.grid_wh for day in days)):
+        return
+    amount_nano = 0
+    for day in days:
+        prices = office.settings.get_comparison(day.day)
+        amount_nano += money_nano(
+            prices.retail if kind == "invoice" else prices.feed_in, day.grid_wh
+        )
+    energy, amount = Energy(energy_wh), Money(amount_nano, office.settings.currency)
+    if kind == "invoice":
+        yield Message(
+            "Not charged here, for comparison only: {energy} from the grid, about {amount}. "
+            "Your own supplier bills this energy.",
+            energy=energy,
+            amount=amount,
+        )
+    else:
+        yield Message(
+            "Not paid here, for comparison only: {energy} fed into the grid, about {amount}. "
+            "Your own buyer pays for this energy.",
+            energy=energy,
+            amount=amount,
+        )
+
+
+def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[Message]:
+    """State the retired certificates and the carbon of a member's consumption, if there are any."""
+    names = [day.day.isoformat() for day in days]
+    uses = [office.value(use_key(member, name), DailyUse) for name in names]
+    statements = [office.value(carbon_key(member, name), CarbonStatement) for name in names]
+    if any(uses):
+        covered = [covered_wh(use.used_wh, use.retired_wh) for use in uses if use]
+        yield Message(
+            "Green certificates retired for you: {energy} of {total} consumed.",
+            energy=Energy(sum(retired_wh for retired_wh, _ in covered)),
+            total=Energy(sum(map(sum, covered))),
+        )
+    if traced := [statement for statement in statements if statement]:
+        yield Message(
+            "CO2 of your consumption: {location} kg location-based, {market} kg market-based.",
+            location=_to_kg(sum(statement.load_ug for statement in traced)),
+            market=_to_kg(sum(map(contractual_of_day_ug, statements, uses))),
+        )
+        if len(traced) < len(days):
+            yield Message(
+                "The location-based figure covers {traced} of {total} days.",
+                traced=len(traced),
+                total=len(days),
+            )
+    if any(uses) and office.rules_version >= PRO_RATA_SINCE:
+        yield Message("Later corrections and purchases of certificates can change what is retired.")
+        if traced:
+            yield Message("CO2 was traced with the readings known when each day became final.")
+    elif any(uses) or traced:
+        yield Message("These figures use the readings that were known when each day became final.")
+
+
+def _to_kg(mass_ug: int) -> Decimal:
+    return round(Decimal(mass_ug) / UG_PER_KG, 1)

@@ -1,0 +1,1 @@
+"""The office's access to the state of its ledger."""

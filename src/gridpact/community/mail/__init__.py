@@ -1,0 +1,1 @@
+"""The community's e-mail accounts, for sending documents and for fetching files."""

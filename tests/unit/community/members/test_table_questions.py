@@ -1,0 +1,146 @@
+"""An edited or older member table changes no money without a question."""
+
+from datetime import date
+
+import pytest
+from tests.support.community_folder import ADA, BEN, BOOKED, SUN, days_file
+from tests.unit.apps.web.office_client import clicking
+
+from gridpact import Community
+from gridpact.community.actions.founding import Founding, create_community
+from gridpact.community.actions.issuance.close import preview
+from gridpact.community.actions.members import EraseMember, ImportMembers
+from gridpact.community.actions.questions import LeaveAsItIs
+from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.timeline import SetFirstDay
+from gridpact.community.database.replaced_values import read_replaced_values
+from gridpact.community.findings import Level
+from gridpact.community.members.directory import read_people
+from gridpact.community.office import SETTINGS, Office
+from gridpact.community.views.questions import list_questions
+from gridpact.community.views.table_questions import check_restored_accounts
+from gridpact.community.views.timeline_questions import list_undated_changes
+from gridpact.core.errors import InputError
+from gridpact.markets.sharing.rules import SharingKey
+
+DAYS = [date(2026, 11, day) for day in (28, 29, 30)]
+ROW = {"name": "Ada", "metering point": ADA, "direction": "consumption", "from": DAYS[0]}
+PLANT = {"name": "Sun", "metering point": SUN, "direction": "generation"}
+JOINER = {"name": "Ben", "metering point": BEN, "from": "2026-12-05"}
+ACCOUNT = {"IBAN": "AT483200000012345864"}
+MANDATE = ACCOUNT | {"mandate date": "2026-01-01"}
+
+
+def list_ids(folder):
+    names = (question.id for question in list_questions(Office.open(folder)))
+    return [name for name in names if name.startswith(("table:", "first-day:", "column:"))]
+
+
+def enter(folder, *changes):
+    """Import a table with a row for each change to Ada's, and return the open questions."""
+    rows = [ROW | change for change in (*changes, PLANT)]
+    header = list(dict.fromkeys(key for row in rows for key in row))
+    lines = [header, *([str(row.get(key, "")) for key in header] for row in rows)]
+    path = folder.parent / "members.csv"
+    path.write_text("\n".join(map(";".join, lines)), "utf-8")
+    Community(folder).apply(ImportMembers(path))
+    return list_ids(folder)
+
+
+def start(office, first_row, key=SharingKey.STATIC):
+    folder = office.folder.parent / "static"
+    create_community(folder, (office.folder / SETTINGS).read_text("utf-8"), Founding(key=key), None)
+    enter(folder, first_row)
+    Community(folder).apply(ImportReadings([days_file(folder.parent / "days.csv", DAYS)]))
+    return folder
+
+
+def sum_cents(folder):
+    return preview(Office.open(folder), "2026-11", BOOKED)[0].documents[0].total_cents
+
+
+@pytest.mark.parametrize(
+    ("older", "newer", "subject"),
+    [
+        (MANDATE, ACCOUNT, "mandate"),
+        (ACCOUNT, MANDATE, "mandate"),
+        (ACCOUNT, {"IBAN": "DE89370400440532013000"}, "iban"),
+        ({}, {"to": DAYS[1]}, "days"),
+        ({"to": DAYS[2]}, {"to": DAYS[1]}, "days"),
+        (
+            {"vat": "private, standard from 2027-01-01"},
+            {"vat": "private, standard from 2027-02-01"},
+            "vat",
+        ),
+    ],
+)
+def test_an_older_table_is_asked_about_until_it_is_undone_or_confirmed(
+    office, older, newer, subject
+):
+    folder, question = start(office, older), f"table:{subject}:m1"
+    assert enter(folder, newer) == []
+    assert enter(folder, older) == enter(folder, older) == [question]
+    assert bool(check_restored_accounts(Office.open(folder))) == (subject in {"mandate", "iban"})
+    assert enter(folder, newer) == []
+    assert enter(folder, older) == [question]
+    Community(folder).apply(LeaveAsItIs(question))
+    assert enter(folder, older) == []
+
+
+def test_lost_days_need_no_history_and_a_return_asks_nothing(office):
+    left = {"to": DAYS[2]}
+    folder = start(office, left)
+    for change in ({"to": ""}, {"from": ""}, {"from": DAYS[1]}, {"state": "requested"}):
+        assert enter(folder, left | change) == ["table:days:m1"]
+        assert enter(folder, left) == []
+    assert enter(folder, left, {"from": "2027-03-01"}) == []
+
+
+def test_an_unread_column_of_factors_is_asked_about(office):
+    folder = start(office, {"Participation factor": "50%", "Fixed share": ""})
+    assert list_ids(folder) == ["column:Participation factor"]
+
+
+def test_erasure_deletes_the_replaced_values(office):
+    folder = start(office, {})
+    for change in (MANDATE, {}, MANDATE):
+        enter(folder, {}, JOINER | change | {"state": "refused"})
+    assert list_ids(folder)
+    Community(folder).apply(EraseMember("Ben"))
+    assert not read_replaced_values(folder)
+
+
+def test_a_share_that_is_lowered_for_a_joiner_leaves_earlier_days_alone(office):
+    folder = start(office, {"share": "100%"})
+    rows = {"share": "25%"}, JOINER | {"share": "75%"}
+    assert enter(folder, *rows) == ["first-day:members.share"]
+    assert list_undated_changes(Office.open(folder))[0].first_day == date(2026, 12, 5)
+    with clicking(folder, today=BOOKED) as client:
+        assert 'value="2026-12-05"' in client.get("/office/corrections").text
+    people = read_people(folder)
+    with pytest.raises(InputError):  # Both shares would hold on the 5th.
+        Community(folder).apply(SetFirstDay("members.share", date(2026, 12, 6)))
+    assert read_people(folder) == people
+    Community(folder).apply(SetFirstDay("members.share", date(2026, 12, 5)))
+    assert enter(folder, *rows) == []
+    assert sum_cents(folder) == 3 * 8 * 12
+
+
+def test_without_fixed_shares_only_the_factor_needs_a_first_day(office):
+    folder = start(office, {}, SharingKey.DYNAMIC)
+    assert enter(folder, {"share": "9%", "participation": "50%"}) == ["first-day:members.factor"]
+    Community(folder).apply(SetFirstDay("members.factor", DAYS[2]))
+    assert sum_cents(folder) == (8 + 8 + 4) * 12
+
+
+def test_a_remark_on_a_member_is_a_warning_only_when_that_member_changes(office):
+    folder = start(office, {"share": 100, "mandate date": "2026-01-01"})
+    path = folder.parent / "members.csv"
+
+    def list_levels():
+        findings = Community(folder).plan(ImportMembers(path)).findings
+        return [finding.level for finding in findings if finding.code == "member_remark"]
+
+    assert list_levels() == [Level.NOTE]
+    path.write_text(path.read_text("utf-8").replace("Ada", "Ada Moser"), "utf-8")
+    assert list_levels() == [Level.WARNING]
