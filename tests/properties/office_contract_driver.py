@@ -12,7 +12,7 @@ from tests.properties.office_contract_model import CONSUMERS, DAY, DAYS, HOLDERS
 from tests.properties.office_driver import Sequence, run_seeds
 from tests.support.document_rules import broken_rules
 
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.sales import make_sales_reference

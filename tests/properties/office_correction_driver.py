@@ -22,11 +22,11 @@ from tests.properties.office_trading_driver import TradingSequence
 from tests.support.accountant_books import compare_with_books
 from tests.support.document_rules import broken_rules
 
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.actions.execution import perform
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.actions.members.registration.update import apply_update, update_of
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.billing.issue_log import issued_documents

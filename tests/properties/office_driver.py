@@ -26,17 +26,21 @@ from tests.properties.account_invariants import AccountChecker
 from tests.properties.office_model import CONSUMERS, DAYS, PLANT, POINTS, Entry, Transaction
 from tests.properties.office_requests import Clients
 
-from gridpact.community.actions import bookings
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.payments import BookPayments, RecordCashPayment, WriteOff
-from gridpact.community.actions.readings import ImportReadings
-from gridpact.community.actions.registration.editing import plan_edit
-from gridpact.community.actions.registration.update import apply_update, update_of
-from gridpact.community.actions.settings_file import SettingsText, read_settings_text, save_settings
+from gridpact.community.actions.members.registration.editing import plan_edit
+from gridpact.community.actions.members.registration.update import apply_update, update_of
+from gridpact.community.actions.payments import bookings
+from gridpact.community.actions.payments.bank import BookPayments, RecordCashPayment, WriteOff
+from gridpact.community.actions.readings.imports.importer import import_of
+from gridpact.community.actions.readings.meter_files import ImportReadings
+from gridpact.community.actions.settings.settings_file import (
+    SettingsText,
+    read_settings_text,
+    save_settings,
+)
 from gridpact.community.database.connection import read_database
 from gridpact.community.ledger import cache as ledger_cache
 from gridpact.community.members.directory import read_people

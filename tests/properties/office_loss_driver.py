@@ -27,17 +27,17 @@ from tests.support.clock import freeze_clock, restore_clock
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 
 from gridpact import Community
-from gridpact.community.actions import bookings, reminder_letters
 from gridpact.community.actions.backups.copier import finish_copy
+from gridpact.community.actions.backups.office_copy import ChooseTarget
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.restoration import stage_copy
-from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.office_copy import ChooseTarget
-from gridpact.community.actions.office_key import new_code
-from gridpact.community.actions.payments import CreateBankFiles
-from gridpact.community.actions.registration.update import apply_update, update_of
-from gridpact.community.actions.reminders import Remind
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.members.registration.update import apply_update, update_of
+from gridpact.community.actions.payments import bookings, reminder_letters
+from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.reminders import Remind
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.backups.restore import is_restored
 from gridpact.community.backups.targets import local_state, store
 from gridpact.community.backups.targets.folder import FolderStorage

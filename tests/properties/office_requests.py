@@ -7,7 +7,7 @@ from tests.support.clock import clock_at
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 
 from gridpact import Community
-from gridpact.community.actions.members import EditMember
+from gridpact.community.actions.members.edits import EditMember
 from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office

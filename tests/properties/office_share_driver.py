@@ -9,7 +9,7 @@ from unittest.mock import patch
 from tests.properties.office_driver import Sequence, run_seeds
 
 from gridpact import Community
-from gridpact.community.actions.shares import SetShares
+from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.database.shares import make_share_reference, name_share
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office

@@ -13,14 +13,14 @@ from tests.properties import office_table_model as model
 from tests.properties.office_driver import run_seeds
 from tests.properties.office_table_model import CHOICES, CONSUMERS, DAYS, PERIODS, PLANT
 
-from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.actions.execution import apply_plan, make_plan
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.members import EditMember, ImportMembers
+from gridpact.community.actions.members.edits import EditMember, ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.actions.requests import Request
-from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.members.directory import read_people

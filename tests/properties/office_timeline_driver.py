@@ -14,16 +14,16 @@ from tests.properties import office_timeline_model as model
 from tests.properties.office_driver import run_seeds
 from tests.properties.office_timeline_model import CHOICES, DAYS, FACT_OF, FACTS, START
 
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.differences import AnswerDifferences
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.issuance.close import preview
+from gridpact.community.actions.corrections.differences import AnswerDifferences
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.actions.execution import apply_plan, make_plan
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.issuance.close import preview
-from gridpact.community.actions.members import ImportMembers
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.members.edits import ImportMembers
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.actions.requests import Request
-from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, SETTINGS, Office

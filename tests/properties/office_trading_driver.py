@@ -19,7 +19,7 @@ from tests.properties.office_model import CONSUMERS, DAYS, PLANT
 from tests.support.node_runs import advance
 from tests.support.trading_community import admit, init, run
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, MARKET, SETTINGS, Office
 from gridpact.ledger.days.trading import DayPrices, TradedDay, day_prices_key, traded_key

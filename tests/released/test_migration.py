@@ -21,7 +21,7 @@ from tests.released.accounts import (
 )
 from tests.released.recordings import copy_private, name_recording
 
-from gridpact.community.actions.accepted_timeline import record_timeline
+from gridpact.community.actions.billing.accepted_timeline import record_timeline
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.office import Office

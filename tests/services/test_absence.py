@@ -15,7 +15,7 @@ from tests.support.running_community import Processes
 from tests.support.trading_community import admit, run
 from tests.unit.community.actions.succession.test_move import DAYS, TABLE
 
-from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.billing.issuance.close import close, end_days
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.ledger.rules.keys import party_key

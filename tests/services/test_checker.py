@@ -36,11 +36,11 @@ from tests.unit.community.settings.test_billing_calendar import make_office, run
 from gridpact import Community
 from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.checker.page import _script
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.billing.issue_log import DOCUMENTS, issued_documents, read_bills
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.invoicing.factur_x import write_xml

@@ -57,7 +57,7 @@ COMMANDS = "members", "import", "close", "pay", "cancel"
 COMPARED_TYPES = (Account, Bill, CommunityDay, DayEnergy, DocumentCount, MemberDay)
 """Types of the state entries to compare; entries that count transactions are excluded."""
 PRELOADED = [
-    "gridpact.community.actions.imports.importer",
+    "gridpact.community.actions.readings.imports.importer",
     "gridpact.community.views.preview_pages",
     "facturx",
     "typst",

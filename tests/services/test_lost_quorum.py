@@ -10,10 +10,10 @@ from tests.support.running_community import Processes
 from tests.support.trading_community import run
 
 from gridpact import Community
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.members import ImportMembers
-from gridpact.community.actions.payments import BookPayments, RecordCashPayment
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.members.edits import ImportMembers
+from gridpact.community.actions.payments.bank import BookPayments, RecordCashPayment
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.unrecorded import list_unrecorded
 from gridpact.core.errors import InputError

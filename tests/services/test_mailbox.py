@@ -19,9 +19,9 @@ from typer.testing import CliRunner
 
 from gridpact import Community
 from gridpact.apps.cli import app
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.mail.mailbox import PASSWORD_VARIABLE, FetchMail
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.mail.mailbox import download, imap
 from gridpact.community.office import Office

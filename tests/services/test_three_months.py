@@ -27,7 +27,7 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.community.banking.test_sepa import checked
 
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
-from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
+from gridpact.community.actions.mail.mailbox import PASSWORD_VARIABLE
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import dues

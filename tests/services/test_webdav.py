@@ -29,12 +29,12 @@ from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, SUN_IBAN, book_entries
 from tests.support.waiting import extend_deadlines
 from tests.support.webdav_server import PASSWORD, run_webdav_server
 
+from gridpact.community.actions.backups.office_copy import ChooseTarget
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.restoration import stage_copy
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
-from gridpact.community.actions.office_copy import ChooseTarget
-from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.requests import Request
 from gridpact.community.backups.targets import types, webdav
 from gridpact.community.backups.targets.local_state import read_choice, read_failure

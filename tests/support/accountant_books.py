@@ -6,8 +6,8 @@ from collections import Counter
 from tests.support.accountant_programs import import_bmd, import_datev
 
 import gridpact
-from gridpact.community.actions.account_tables import SaveAccountTable
-from gridpact.community.actions.settings_file import edit_settings
+from gridpact.community.actions.books.account_tables import SaveAccountTable
+from gridpact.community.actions.settings.settings_file import edit_settings
 from gridpact.community.database.journal import Account
 from gridpact.community.office import Office
 from gridpact.community.views.books.accountant.export import export_bookings

@@ -10,7 +10,7 @@ from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import catch_up, trade
 
-from gridpact.community.actions.issuance import close
+from gridpact.community.actions.billing.issuance import close
 
 PERIOD = "2026-11"
 TABLE = (

@@ -6,7 +6,7 @@ import numpy as np
 from tests.support.contract_days import instruct
 from tests.support.trading_community import found, run
 
-from gridpact.community.actions.battery_reports import report_battery
+from gridpact.community.actions.trading.battery_reports import report_battery
 from gridpact.community.members.battery_plans import find_mode_plan
 from gridpact.community.office import LEDGER
 from gridpact.core.model import Bill

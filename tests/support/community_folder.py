@@ -10,8 +10,8 @@ from datetime import date, timedelta
 from pathlib import Path
 
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.actions.members.registration.update import apply_update, update_of
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.tax_profile import read_profile
 from gridpact.community.office import KEY, Office

@@ -9,7 +9,7 @@ from datetime import date, timedelta
 
 from tests.support.community_folder import FIRST, SUNNY, join, take, with_sender
 
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.members.directory import person_named, read_people
 from gridpact.community.office import KEY, Office

@@ -10,11 +10,11 @@ from tests.support.sepa_office import build_office
 
 from gridpact import Community
 from gridpact.community.actions.backups.copier import finish_copy
+from gridpact.community.actions.backups.office_copy import ChooseTarget
+from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, new_code
 from gridpact.community.actions.backups.restoration import stage_copy
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.members import EditMember
-from gridpact.community.actions.office_copy import ChooseTarget
-from gridpact.community.actions.office_key import decrypt_with_recovery_code, new_code
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.members.edits import EditMember
 from gridpact.community.backups.targets.local_state import read_choice, read_target_status
 from gridpact.community.backups.targets.store import TargetStore, connect, name_folder
 from gridpact.community.backups.targets.types import Target

@@ -22,8 +22,8 @@ from tests.support.community_folder import (
 from tests.support.tariff_settings import close_period, edit_settings
 
 from gridpact import Community
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.correction_reasons import save_reason
 from gridpact.community.members.directory import read_people

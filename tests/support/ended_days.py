@@ -3,8 +3,8 @@
 from datetime import date
 from pathlib import Path
 
-from gridpact.community.actions.issuance.archiving import archive_periods
-from gridpact.community.actions.issuance.period_facts import finalize_fees
+from gridpact.community.actions.billing.issuance.archiving import archive_periods
+from gridpact.community.actions.billing.issuance.period_facts import finalize_fees
 from gridpact.community.billing.day_endings import plan_endings
 from gridpact.community.office import KEY, Office
 from gridpact.node.signer.keyfile import unlock

@@ -5,13 +5,15 @@ from datetime import date
 
 from tests.support.sepa_office import BEN_IBAN
 
-from gridpact.community.actions import change_requests, circulars, launch, news
-from gridpact.community.actions.meter_names import NameMeters
+from gridpact.community.actions.backups.unrecorded import RecoverDocuments, ReverseEntries
+from gridpact.community.actions.mail import circulars, news
+from gridpact.community.actions.members import change_requests
+from gridpact.community.actions.members.meter_names import NameMeters
+from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun, FetchBankFile
-from gridpact.community.actions.payments import CreateBankFiles
-from gridpact.community.actions.preferences import SavePreferences
-from gridpact.community.actions.unexecuted import MarkNotExecuted
-from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
+from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
+from gridpact.community.actions.settings import launch
 from gridpact.community.banking import Batch, BatchItem
 from gridpact.community.billing.run_log import read_runs
 from gridpact.community.database.batches import insert_batch

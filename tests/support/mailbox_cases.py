@@ -6,7 +6,7 @@ from email.message import EmailMessage
 from email.policy import SMTP
 from email.utils import make_msgid
 
-from gridpact.community.actions.settings_file import edit_settings, read_settings_text
+from gridpact.community.actions.settings.settings_file import edit_settings, read_settings_text
 from gridpact.community.mail.mailbox.imap import Envelope
 from gridpact.community.office import SETTINGS
 

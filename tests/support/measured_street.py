@@ -16,7 +16,7 @@ from random import Random
 from tests.support.node_runs import HOUR_S, advance
 from tests.support.trading_community import admit, init, run
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.trading.agents import send_instructions

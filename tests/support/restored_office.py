@@ -12,7 +12,7 @@ from tests.support.sepa_office import TABLE, configure
 from tests.support.trading_community import init
 
 from gridpact import Community
-from gridpact.community.actions.settings import ConfirmRestore
+from gridpact.community.actions.settings.edits import ConfirmRestore
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, SETTINGS, Office
 from gridpact.core.model import Bill, Clock
 from gridpact.ledger.days.types import Charge, DocumentCount, Issued, IssuedDocument, IssueDocuments

@@ -17,7 +17,7 @@ from tests.support.contract_market import new_market, sign_contract
 from tests.support.seller_invoices import LAST_DAYS, PERIOD, TABLE, import_all
 from tests.support.sepa_office import configure
 
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.office import KEY, Office
 from gridpact.node.signer.keyfile import unlock
 

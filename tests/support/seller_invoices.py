@@ -9,7 +9,7 @@ from tests.support.community_folder import SUNNY, take
 from tests.support.contract_market import HOURLY_KWH, act, new_market, sign_contract
 from tests.support.tariff_settings import edit_settings
 
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 
 PERIOD = "2026-11"
 FIRST_DAY = date(2026, 11, 29)

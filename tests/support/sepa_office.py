@@ -9,8 +9,8 @@ from lxml import etree
 from tests.support.community_folder import ADA, BEN, SUN, day_file, join, new_office, take
 from tests.unit.community.banking.test_sepa import checked
 
-from gridpact.community.actions.bookings import book
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.batches import prepare
 from gridpact.node.signer.keyfile import unlock

@@ -29,13 +29,13 @@ PARTS = ("quick", "services", "rest")
 
 QUICK = {
     "corrections": (
-        "tests/unit/community/actions/test_timeline.py",
+        "tests/unit/community/actions/corrections/test_timeline.py",
         "tests/unit/community/actions/test_*correction*.py",
-        "tests/unit/community/actions/test_ended_days.py",
-        "tests/unit/community/actions/test_past_periods.py",
-        "tests/unit/community/actions/issuance/test_cancellation.py",
-        "tests/unit/community/actions/issuance/test_close.py",
-        "tests/unit/community/actions/issuance/test_correction_notes.py",
+        "tests/unit/community/actions/corrections/test_ended_days.py",
+        "tests/unit/community/actions/corrections/test_past_periods.py",
+        "tests/unit/community/actions/billing/issuance/test_cancellation.py",
+        "tests/unit/community/actions/billing/issuance/test_close.py",
+        "tests/unit/community/actions/billing/issuance/test_correction_notes.py",
         "tests/unit/community/billing/*",
         "tests/unit/community/tariffs/test_fee*.py",
         "tests/unit/community/trading/test_correction_previews.py",

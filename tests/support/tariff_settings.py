@@ -9,7 +9,7 @@ from tests.support.community_folder import ADA, SUN, join
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.node.signer.keyfile import unlock

@@ -9,8 +9,8 @@ from tests.support.node_runs import HOUR_S, advance, at
 from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, configure
 from tests.support.trading_community import day, day_file, found, run
 
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office

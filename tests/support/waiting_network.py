@@ -12,7 +12,7 @@ from tests.support.clock import freeze_clock, restore_clock
 from tests.support.node_runs import advance
 from tests.support.trading_community import admit, run
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.lab.benches.market_life import generate_members, generate_readings

@@ -27,38 +27,31 @@ from gridpact import Community
 from gridpact.apps.web.office.billing.run_watcher import RunWatcher
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.community import clock
-from gridpact.community.actions import (
-    account_balances,
-    billing,
-    contract_steps,
-    entries,
-    manual_rows,
-    member_devices,
-    members,
-    opening_balances,
-    past_periods,
-    payments,
-    readings,
-    reminders,
-    returns,
-    settings,
-    supplier_prices,
-    terms,
-)
-from gridpact.community.actions.account_tables import SaveAccountTable
-from gridpact.community.actions.allowances import ChangeAllowances
+from gridpact.community.actions.backups.office_copy import ChooseTarget, ReleaseFiles, ReplaceCopy
 from gridpact.community.actions.backups.schedule import Schedule, save_schedule
-from gridpact.community.actions.bookings import book as book_statements
-from gridpact.community.actions.contracts import SignContractStep
-from gridpact.community.actions.differences import AnswerDifferences
-from gridpact.community.actions.eda import SendEdaRequest
-from gridpact.community.actions.elections import CastVote
-from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
-from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles, ReplaceCopy
+from gridpact.community.actions.billing import documents as billing
+from gridpact.community.actions.books import account_balances, entries
+from gridpact.community.actions.books.account_tables import SaveAccountTable
+from gridpact.community.actions.contracts import steps as contract_steps
+from gridpact.community.actions.contracts.signing import SignContractStep
+from gridpact.community.actions.corrections import manual_rows, past_periods
+from gridpact.community.actions.corrections.differences import AnswerDifferences
+from gridpact.community.actions.corrections.timeline import SetFirstDay
+from gridpact.community.actions.governance.elections import CastVote
+from gridpact.community.actions.mail.mailbox import PASSWORD_VARIABLE, FetchMail
+from gridpact.community.actions.members import edits as members
+from gridpact.community.actions.members import supplier_prices
+from gridpact.community.actions.payments import bank as payments
+from gridpact.community.actions.payments import opening_balances, reminders, returns
+from gridpact.community.actions.payments.bookings import book as book_statements
+from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.actions.questions import LeaveAsItIs
-from gridpact.community.actions.settings_file import edit_settings, read_settings_text
-from gridpact.community.actions.shares import SetShares
-from gridpact.community.actions.timeline import SetFirstDay
+from gridpact.community.actions.readings import meter_files as readings
+from gridpact.community.actions.readings.eda import SendEdaRequest
+from gridpact.community.actions.settings import edits as settings
+from gridpact.community.actions.settings.settings_file import edit_settings, read_settings_text
+from gridpact.community.actions.trading import member_devices, terms
+from gridpact.community.actions.trading.allowances import ChangeAllowances
 from gridpact.community.actions.types import Action
 from gridpact.community.banking import Batch, BatchItem
 from gridpact.community.billing.design import Design, read_design
@@ -684,7 +677,9 @@ def test_all_front_ends_give_equal_findings_and_records(
     set_eda(original, mail_server.server_address[1], USER)
     MemoryFolder(monkeypatch, build_mail(("broken.csv", b"no readings")))
     monkeypatch.setenv(PASSWORD_VARIABLE, PASSWORD)
-    monkeypatch.setattr("gridpact.community.actions.imports.inbox.is_complete", lambda *_: True)
+    monkeypatch.setattr(
+        "gridpact.community.actions.readings.imports.inbox.is_complete", lambda *_: True
+    )
     others = set().union(*(kinds for name, kinds in OF_ONE_MODE.items() if name != mode))
     others |= front_end_steps.RUN_ACTIONS  # The next test requires exactly these.
     others |= {ReleaseFiles, ReplaceCopy}  # These need partners; see test_partner_copy.py.

@@ -34,12 +34,12 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.office.commands import ask
-from gridpact.community.actions.bookings import book
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close, end_days
-from gridpact.community.actions.registration.update import update_of
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close, end_days
+from gridpact.community.actions.members.erasure import forget
+from gridpact.community.actions.members.registration.update import update_of
+from gridpact.community.actions.payments.bookings import book
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.members.directory import read_people
@@ -485,7 +485,9 @@ def test_nothing_is_imported_while_documents_wait_for_their_numbers(
 ) -> None:
     """A correction would change bills whose documents are written already."""
     month(office)
-    monkeypatch.setattr("gridpact.community.actions.issuance.issue._make_task", lambda *_: 1 / 0)
+    monkeypatch.setattr(
+        "gridpact.community.actions.billing.issuance.issue._make_task", lambda *_: 1 / 0
+    )
     with pytest.raises(ZeroDivisionError):
         close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     path = day_file(office.folder.parent, FIRST, sun=0.5)

@@ -10,7 +10,7 @@ from tests.support.node_runs import advance, at, count_verdicts, read_phase, rea
 from tests.support.trading_community import day, day_file, found, run
 from tests.unit.simulation.runner.small_day import FEEDER
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
 from gridpact.core.model import (
     CarbonRules,

@@ -18,7 +18,7 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.community.actions.issuance.close import end_days
+from gridpact.community.actions.billing.issuance.close import end_days
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.core.model import Phase, Side, SlotContracts, SlotState
 from gridpact.ledger.rules.grid_limits import (

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Generic
 
 from gridpact.community import clock, question_types
 from gridpact.community.actions import execution
-from gridpact.community.actions.anchoring import anchor_if_due
 from gridpact.community.actions.backups.copier import finish_copy, secure_export
-from gridpact.community.actions.bookings import Question, list_unmatched
-from gridpact.community.actions.office_key import check_key
+from gridpact.community.actions.backups.office_key import check_key
+from gridpact.community.actions.governance.anchoring import anchor_if_due
+from gridpact.community.actions.payments.bookings import Question, list_unmatched
 from gridpact.community.actions.types import Action, Plan, Preview, Result, Session
 from gridpact.community.backups.restore import is_restored
 from gridpact.community.database.requests import LoggedRequest

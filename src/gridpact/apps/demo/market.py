@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import structlog
 
 from gridpact.apps.demo.processes import HEAD_START_S
-from gridpact.community.actions.anchoring import follow_ledger
 from gridpact.community.actions.backups.copier import follow_records
+from gridpact.community.actions.governance.anchoring import follow_ledger
 from gridpact.community.office import KEY
 from gridpact.lab.demo_village.founding import create_village
 from gridpact.lab.demo_village.opening import open_market

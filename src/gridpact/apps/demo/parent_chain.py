@@ -12,8 +12,8 @@ from gridpact.apps.demo.processes import wait_until_well
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.server import Place, serve
-from gridpact.community.actions.anchoring import anchor_now, build_request
-from gridpact.community.actions.parent_chain import create_parent_chain
+from gridpact.community.actions.governance.anchoring import anchor_now, build_request
+from gridpact.community.actions.governance.parent_chain import create_parent_chain
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.trading.validators import Consortium, locate_local_validators
 from gridpact.consensus.engines import VALIDATORS

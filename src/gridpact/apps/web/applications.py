@@ -12,8 +12,8 @@ from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.community.actions.registration.admission import compose_mandate
-from gridpact.community.actions.registration.field_reader import read_fields
+from gridpact.community.actions.members.registration.admission import compose_mandate
+from gridpact.community.actions.members.registration.field_reader import read_fields
 from gridpact.community.member_types import key_of
 from gridpact.community.members.applications import JoiningTerms, is_accepting, store_application
 from gridpact.community.settings import Settings

@@ -14,9 +14,9 @@ from litestar.concurrency import sync_to_thread
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.health import health_route
 from gridpact.apps.web.site import Part, Site
-from gridpact.community.actions.anchoring import follow_ledger
-from gridpact.community.actions.office_key import unseal_duty_key
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.backups.office_key import unseal_duty_key
+from gridpact.community.actions.governance.anchoring import follow_ledger
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.node.duty_key import has_duties
 from gridpact.node.membership.settings import NODE
 from gridpact.node.signer.keyfile import SigningKey

@@ -8,7 +8,7 @@ from gridpact.apps.web.actions import perform
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.supplier_prices import SetSupplierPrices
+from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

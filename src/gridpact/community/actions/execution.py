@@ -6,13 +6,13 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.accepted_timeline import record_timeline
 from gridpact.community.actions.backups.copier import (
     detect_older_records,
     rename_free_files,
     secure_records,
 )
 from gridpact.community.actions.backups.target_copier import update_target
+from gridpact.community.actions.billing.accepted_timeline import record_timeline
 from gridpact.community.actions.requests import Request
 from gridpact.community.database.requests import (
     LoggedRequest,

@@ -14,7 +14,7 @@ from contextlib import closing, nullcontext, redirect_stdout
 from datetime import date, timedelta
 from pathlib import Path
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, SETTINGS
 from gridpact.energy.tables.calendar import days_between
 from gridpact.lab.benches.day import Figures

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import numpy as np
 
-from gridpact.community.actions.bookings import book
+from gridpact.community.actions.billing.issuance.close import end_days, preview_closed_bills
+from gridpact.community.actions.billing.issuance.issue import record_bills
+from gridpact.community.actions.billing.issuance.period_facts import plan_facts
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.issuance.close import end_days, preview_closed_bills
-from gridpact.community.actions.issuance.issue import record_bills
-from gridpact.community.actions.issuance.period_facts import plan_facts
-from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.actions.members.registration.update import apply_update, update_of
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import INTERVAL_S, KEY, Office
 from gridpact.community.payments.balances import payable_items

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.community.actions.registration.admission import compose_mandate
-from gridpact.community.actions.registration.update import apply_update, update_of
+from gridpact.community.actions.members.registration.admission import compose_mandate
+from gridpact.community.actions.members.registration.update import apply_update, update_of
 from gridpact.community.members.applications import set_accepting, store_application
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.preferences import Automation, Preferences, save_preferences

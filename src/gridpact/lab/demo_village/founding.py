@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.voting import cast_vote, submit_proposal
+from gridpact.community.actions.governance.voting import cast_vote, submit_proposal
 from gridpact.community.demo_guard import DEMO
 from gridpact.community.trading.grid_limits import GRID_LIMITS
 from gridpact.community.trading.validators import OPERATOR, Consortium, locate_local_validators

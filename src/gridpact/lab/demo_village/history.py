@@ -10,10 +10,14 @@ from time import sleep
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.backups.takeover_keys import DEPUTY_KEY
-from gridpact.community.actions.bookings import book
-from gridpact.community.actions.imports.gap_filling import plan_gap_filling
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.oversight import acknowledge_notices, plan_release, release_readings
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.governance.oversight import (
+    acknowledge_notices,
+    plan_release,
+    release_readings,
+)
+from gridpact.community.actions.payments.bookings import book
+from gridpact.community.actions.readings.imports.gap_filling import plan_gap_filling
 from gridpact.community.billing.mail import hand_over, letters_of
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.governance.drafts import ProposalDraft

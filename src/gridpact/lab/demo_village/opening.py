@@ -10,7 +10,7 @@ from datetime import date, timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.members.battery_plans import find_planned_battery

@@ -15,14 +15,14 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 
 from gridpact import Community
-from gridpact.community.actions.billing import CancelDocument
-from gridpact.community.actions.payments import (
+from gridpact.community.actions.billing.documents import CancelDocument
+from gridpact.community.actions.payments.bank import (
     BookPayments,
     CreateBankFiles,
     RecordCashPayment,
     WriteOff,
 )
-from gridpact.community.actions.reminders import Remind
+from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.database.requests import FILE, erase_findings
 from gridpact.community.folder_lock import lock_folder
 from gridpact.core.errors import InputError

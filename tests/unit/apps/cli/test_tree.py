@@ -17,7 +17,7 @@ from typer.main import get_command
 from gridpact.apps.cli import app
 from gridpact.apps.cli.office import bank
 from gridpact.apps.cli.tree import MOVED, PAY_ACTIONS, ROOT, list_former_spellings
-from gridpact.community.actions import payments
+from gridpact.community.actions.payments import bank as payments
 
 REPOSITORY = Path(__file__).parents[4]
 LISTS_OF_ALIASES = {

@@ -20,8 +20,8 @@ from gridpact.apps.demo.server import open_village_site
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.accounts import Role
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.bookings import list_unmatched
-from gridpact.community.actions.registration.admission import plan_approval, propose_fields
+from gridpact.community.actions.members.registration.admission import plan_approval, propose_fields
+from gridpact.community.actions.payments.bookings import list_unmatched
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.mail.server import send_text
 from gridpact.community.members.applications import list_pending

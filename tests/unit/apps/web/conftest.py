@@ -17,7 +17,7 @@ from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.data import engine
 from gridpact.apps.web.office import progress
 from gridpact.apps.web.site import Site
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 
 PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members
 NAMES = {"m1": "ada@example.org", "m2": "sun@example.org"}

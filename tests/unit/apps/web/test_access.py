@@ -35,8 +35,8 @@ from gridpact.apps.web.duties import add_duties
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.apps.web.site import Part
-from gridpact.community.actions.bookings import book
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.mail import server as mail_server
 from gridpact.community.members.applications import set_accepting, store_application
 from gridpact.community.office import LEDGER

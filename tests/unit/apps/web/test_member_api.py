@@ -27,7 +27,7 @@ from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
 from gridpact.apps.sites.folder import open_site
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, MARKET
 from gridpact.core.errors import InputError
 from gridpact.core.model import SlotOrders

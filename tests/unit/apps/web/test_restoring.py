@@ -11,7 +11,7 @@ from tests.unit.apps.web.conftest import NAMES, sign_in
 from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.backups import folders as backup
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.office import Office
 

@@ -28,14 +28,14 @@ from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
 from gridpact import Community
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.bookings import book
-from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
-from gridpact.community.actions.members import EraseMember
-from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.payments import BookPayments, RecordCashPayment, WriteOff
-from gridpact.community.actions.unrecorded import RecoverDocuments, ReverseEntries
+from gridpact.community.actions.backups.unrecorded import RecoverDocuments, ReverseEntries
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.corrections.manual_rows import AddManualRow, WithdrawManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.members.edits import EraseMember
+from gridpact.community.actions.payments.bank import BookPayments, RecordCashPayment, WriteOff
+from gridpact.community.actions.payments.bookings import book
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.billing.issue_log import issued_documents, read_bills
 from gridpact.community.billing.mail import letters_of
 from gridpact.community.database.connection import write_database

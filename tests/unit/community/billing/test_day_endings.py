@@ -9,9 +9,9 @@ from tests.support.tariff_settings import edit_settings
 from tests.support.web_forms import submit
 from tests.unit.apps.web.office_client import clicking
 
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.members.erasure import forget
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.members.directory import read_people

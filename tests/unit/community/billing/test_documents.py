@@ -12,7 +12,7 @@ from tests.support.community_folder import ADA, FIRST, TODAY, day_file, join, ta
 from tests.support.document_cases import COMMUNITY, MANDATE, MEMBER
 from tests.support.document_rules import broken_rules
 
-from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.actions.billing.issuance.member_documents import documents_of
 from gridpact.community.billing.daily_energy import read_days
 from gridpact.community.billing.documents import make_writer
 from gridpact.community.billing.drafts import ComparedEnergy, Row, Writer

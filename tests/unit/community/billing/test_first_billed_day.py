@@ -10,13 +10,13 @@ from tests.support.clock import move_clock
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, join, new_office, take
 
 from gridpact import Community
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.readings import ImportReadings
-from gridpact.community.actions.settings import SaveSettings
-from gridpact.community.actions.settings_file import edit_settings, read_settings_text
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.members.erasure import forget
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
+from gridpact.community.actions.readings.meter_files import ImportReadings
+from gridpact.community.actions.settings.edits import SaveSettings
+from gridpact.community.actions.settings.settings_file import edit_settings, read_settings_text
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.office import KEY, SETTINGS, Office

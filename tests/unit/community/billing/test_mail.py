@@ -23,7 +23,7 @@ from tests.support.mail_server import DENIED, PASSWORD, USER, MailServer
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.billing import mail as sending
 from gridpact.community.billing.issue_log import DOCUMENTS, read_bills
 from gridpact.community.billing.mail import letters_of, send_letters

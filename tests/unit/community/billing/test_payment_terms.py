@@ -19,7 +19,7 @@ from tests.support.sepa_office import (
     configure,
 )
 
-from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.billing.payment_terms import apply_payment_terms
 from gridpact.community.database.journal import Account

@@ -9,7 +9,7 @@ from tests.support.contract_market import TABLE, import_days, new_market, sign_c
 from tests.support.document_cases import SELF_BILLED, lines
 from tests.support.tariff_settings import edit_settings
 
-from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.billing.tax_checks import check_taxes
 from gridpact.community.contracts.supplier_duties import list_community_duties
 from gridpact.community.invoicing.vat import vat_of

@@ -16,11 +16,16 @@ from tests.support.community_folder import ADA, SUN, day_file, join, new_office,
 from tests.support.ended_days import end_period
 from tests.support.rehearsal_dates import date_rehearsals_by_wall_clock
 from tests.support.tariff_settings import edit_settings
-from tests.unit.community.actions.test_past_periods import DECEMBER, JANUARY, NOVEMBER, Books
+from tests.unit.community.actions.corrections.test_past_periods import (
+    DECEMBER,
+    JANUARY,
+    NOVEMBER,
+    Books,
+)
 
-from gridpact.community.actions.billing import CancelDocument
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.actions.billing.documents import CancelDocument
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import ManualRow, insert_manual_row

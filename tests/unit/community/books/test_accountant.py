@@ -20,7 +20,7 @@ from tests.unit.community.books.conftest import ADA_IBAN, MEMBERS, Community, bu
 
 import gridpact
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.payments import RecordCashPayment
+from gridpact.community.actions.payments.bank import RecordCashPayment
 from gridpact.community.database.invoices import find_account
 from gridpact.community.database.journal import Account, JournalRow
 from gridpact.community.invoicing.types import Vat

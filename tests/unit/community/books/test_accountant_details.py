@@ -10,8 +10,8 @@ from tests.unit.apps.web.office_client import clicking, press
 from tests.unit.community.books.test_accountant import german, german_template, list_codes
 
 import gridpact
-from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.payments import RecordCashPayment
+from gridpact.community.actions.payments.bank import RecordCashPayment
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.database.opening_balances import make_opening_reference
 
 __all__ = ["german", "german_template"]

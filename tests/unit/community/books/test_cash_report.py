@@ -13,7 +13,7 @@ from tests.support.community_folder import join, with_sender
 from tests.unit.community.books.conftest import MEMBERS
 from tests.unit.community.books.test_year import read_pdf
 
-from gridpact.community.actions.past_periods import LockYear
+from gridpact.community.actions.corrections.past_periods import LockYear
 from gridpact.community.office import Office
 
 SAVINGS = "AT611904300234573202"

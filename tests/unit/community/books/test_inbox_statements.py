@@ -9,9 +9,9 @@ import pytest
 from tests.support.mailbox_cases import OPERATOR, MemoryFolder, build_mail, set_mailbox
 from tests.unit.community.banking.test_recognition import pack
 
-from gridpact.community.actions import bookings
-from gridpact.community.actions.imports import inbox
-from gridpact.community.actions.mailbox import PASSWORD_VARIABLE
+from gridpact.community.actions.mail.mailbox import PASSWORD_VARIABLE
+from gridpact.community.actions.payments import bookings
+from gridpact.community.actions.readings.imports import inbox
 from gridpact.community.backups.restore import mark_as_backup
 from gridpact.community.json_lists import write_list
 from gridpact.community.mail.mailbox.state import read_state

@@ -15,8 +15,8 @@ from tests.support.clock import move_clock
 from tests.support.community_folder import day_file, join, take, with_sender
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
-from tests.unit.community.actions.test_correction_checks import list_cents
-from tests.unit.community.actions.test_past_periods import (
+from tests.unit.community.actions.billing.test_correction_checks import list_cents
+from tests.unit.community.actions.corrections.test_past_periods import (
     DAYS,
     DECEMBER,
     NOVEMBER,
@@ -24,10 +24,10 @@ from tests.unit.community.actions.test_past_periods import (
     write_table,
 )
 
-from gridpact.community.actions.billing import CancelDocument
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.past_periods import CorrectPeriod, LockYear
-from gridpact.community.actions.payments import RecordCashPayment, UndoBookings, WriteOff
+from gridpact.community.actions.billing.documents import CancelDocument
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod, LockYear
+from gridpact.community.actions.payments.bank import RecordCashPayment, UndoBookings, WriteOff
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items

@@ -2,7 +2,7 @@
 
 from datetime import date
 
-from gridpact.community.actions.opening_balances import SetOpeningBalances
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.billing.trial_table import read_trial_table
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office

@@ -9,7 +9,7 @@ import pytest
 from tests.support.community_folder import FIRST
 from tests.support.contract_market import act, new_market, sign_contract
 
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.members.directory import read_people
 from gridpact.community.views.books.tables import write_csv, write_workbook
 from gridpact.community.views.contracts.grid_export import tabulate_shares

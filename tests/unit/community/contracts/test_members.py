@@ -21,9 +21,9 @@ from tests.support.contract_market import (
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.community.actions import contract_steps as actions
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.contracts import steps as actions
+from gridpact.community.actions.members.erasure import forget
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.members.contract_parties import list_contracts
 from gridpact.community.members.directory import read_people

@@ -9,8 +9,8 @@ from tests.support.contract_market import new_market, sign_contract
 from tests.support.seller_invoices import FIRST_DAY, LAST_DAYS, PERIOD, TABLE, write_readings
 
 from gridpact import Community
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.readings import FillGaps, ImportReadings
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.readings.meter_files import FillGaps, ImportReadings
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import Office
 from gridpact.core.errors import InputError

@@ -6,7 +6,7 @@ from tests.support.community_folder import FIRST, bill
 from tests.support.contract_market import POINTS, new_market, person, sign_contract
 from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, write_report
 
-from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.contracts.operator_allocation import describe_uncovered
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY

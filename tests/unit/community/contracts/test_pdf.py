@@ -15,7 +15,7 @@ from tests.support.contract_market import POINTS, TABLE, act, new_market, sign_c
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.contracts.clauses import list_clauses
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.contracts.proof import ATTACHMENT, prove_contract, verify_contract

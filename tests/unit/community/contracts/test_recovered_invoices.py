@@ -6,9 +6,9 @@ from datetime import date
 
 from tests.support.seller_invoices import PERIOD, make_market
 
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.issuance.recovery import Recovery
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.billing.issuance.recovery import Recovery
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.office import KEY, Office

@@ -27,8 +27,8 @@ from tests.support.seller_invoices import (
 from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close, preview
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close, preview
 from gridpact.community.backups.restore import confirm_restore, mark_as_backup
 from gridpact.community.billing.issue_log import DOCUMENTS, Numbering, read_bills
 from gridpact.community.billing.mail import compose_body, letters_of

@@ -12,8 +12,8 @@ from tests.support.ended_days import end_period
 from tests.support.tariff_settings import edit_settings
 
 from gridpact import Community
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.differences import AnswerDifferences
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.corrections.differences import AnswerDifferences
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.answers import LEAVE, Answer, insert_answers
 from gridpact.community.database.connection import write_database

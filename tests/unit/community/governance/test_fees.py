@@ -9,9 +9,9 @@ from tests.support.trading_community import admit, day_file, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, words_of
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.settings_file import edit_settings, parse_settings
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.settings.settings_file import edit_settings, parse_settings
 from gridpact.community.billing.agreed_fees import build_fee_table, read_fee_table
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import SETTINGS, Office

@@ -10,7 +10,7 @@ from tests.support.sharing_consortium import found_sharing
 from tests.support.trading_community import run
 from tests.support.witnessed_office import found_witnessed
 
-from gridpact.community.actions.settings_file import edit_settings
+from gridpact.community.actions.settings.settings_file import edit_settings
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.ledger.limits.types import BookingHistory
 from gridpact.ledger.oversight.types import NoticeKind, list_notices

@@ -14,9 +14,9 @@ from tests.support.trading_community import run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, words_of
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.settings_file import edit_settings
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.settings.settings_file import edit_settings
 from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.readings.day_prices import compute_own_prices, get_settled_prices
 from gridpact.community.readings.settlement import build_settlement

@@ -18,13 +18,13 @@ from tests.support.sharing_consortium import compare_readings, found_sharing
 from tests.support.trading_community import run
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.actions.billing.issuance.recovery import Recovery
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.actions.issuance.recovery import Recovery
 from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.actions.requests import Request
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.versions import DATABASE, REVISION
 from gridpact.community.invoicing.tax_profile import get_shipped_profile

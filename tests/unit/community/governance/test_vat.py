@@ -17,9 +17,9 @@ from tests.unit.community.governance.test_fees import (
     prepare,
 )
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.settings_file import parse_settings
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.settings.settings_file import parse_settings
 from gridpact.community.billing.agreed_vat import build_vat_table
 from gridpact.community.office import MARKET, Office
 from gridpact.ledger.limits.types import BookingHistory

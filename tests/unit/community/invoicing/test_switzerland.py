@@ -19,9 +19,9 @@ from tests.support.tariff_settings import IBAN, close_period, edit_settings, ini
 from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact import Community
-from gridpact.community.actions.bookings import book, list_unmatched
-from gridpact.community.actions.issuance.close import preview_closed_bills
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.billing.issuance.close import preview_closed_bills
+from gridpact.community.actions.payments.bookings import book, list_unmatched
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.billing.tax_checks import check_taxes
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.qr_bill import is_qr_iban, make_qr_bill, split_street

@@ -23,7 +23,7 @@ from tests.support.tariff_settings import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.actions.billing.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.tax_profile import PROFILES, get_local_rules, read_profile
 from gridpact.community.invoicing.tax_rules import Requirement

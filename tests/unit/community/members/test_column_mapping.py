@@ -5,8 +5,8 @@ from tests.support.community_folder import ADA, SUN
 from tests.support.front_ends import open_front_end
 from tests.unit.community.members.test_table import read_table
 
-from gridpact.community.actions.members import ImportMembers
-from gridpact.community.actions.registration.update import update_of
+from gridpact.community.actions.members.edits import ImportMembers
+from gridpact.community.actions.members.registration.update import update_of
 from gridpact.community.members.column_mapping import ColumnMapping
 from gridpact.community.members.directory import read_people
 from gridpact.core.errors import InputError

@@ -13,7 +13,7 @@ from tests.support.community_folder import BEN, TABLE, join
 from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.members.erasure import forget
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.core.model import Party, Verdict

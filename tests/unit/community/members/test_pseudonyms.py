@@ -11,10 +11,10 @@ from tests.support.restored_office import JUNE, back_up, build_consortium, do, r
 from tests.support.sepa_office import TABLE
 from tests.support.trading_community import day, run
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.backups.unrecorded import RecoverDocuments
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.actions.succession.move import finish_move
-from gridpact.community.actions.unrecorded import RecoverDocuments
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.pseudonyms import Pseudonyms
 from gridpact.community.members.directory import read_people

@@ -7,12 +7,12 @@ from tests.support.community_folder import ADA, BEN, BOOKED, SUN, days_file
 from tests.unit.apps.web.office_client import clicking
 
 from gridpact import Community
+from gridpact.community.actions.billing.issuance.close import preview
+from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.issuance.close import preview
-from gridpact.community.actions.members import EraseMember, ImportMembers
+from gridpact.community.actions.members.edits import EraseMember, ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
-from gridpact.community.actions.readings import ImportReadings
-from gridpact.community.actions.timeline import SetFirstDay
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.database.replaced_values import read_replaced_values
 from gridpact.community.findings import Level
 from gridpact.community.members.directory import read_people

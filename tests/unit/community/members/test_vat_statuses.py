@@ -6,9 +6,12 @@ from shutil import copytree
 import pytest
 from tests.support.community_folder import ADA, SUN, day_file, join, new_office, take
 from tests.support.tariff_settings import close_period
-from tests.unit.community.actions.registration.test_editing import list_rejected_fields, save
+from tests.unit.community.actions.members.registration.test_editing import (
+    list_rejected_fields,
+    save,
+)
 
-from gridpact.community.actions.registration.update import list_obstacles, update_of
+from gridpact.community.actions.members.registration.update import list_obstacles, update_of
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.members import erase_member
 from gridpact.community.members.directory import read_people

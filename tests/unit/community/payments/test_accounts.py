@@ -25,16 +25,16 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse
 
 from gridpact import Community
-from gridpact.community.actions import bookings
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close, end_days
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.payments import ConfirmRefunds, CreateBankFiles, WriteOff
-from gridpact.community.actions.reminders import Remind
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close, end_days
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.members.erasure import forget
+from gridpact.community.actions.payments import bookings
+from gridpact.community.actions.payments.bank import ConfirmRefunds, CreateBankFiles, WriteOff
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
+from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.banking import BankRow, Payment
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.billing.mail import compose_body

@@ -23,9 +23,9 @@ from tests.unit.apps.web.office_client import clicking, press, words_of
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.billing.run_watcher import RunWatcher
-from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.founding import Founding
-from gridpact.community.actions.payments import WriteOff
+from gridpact.community.actions.payments.bank import WriteOff
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import entries_of

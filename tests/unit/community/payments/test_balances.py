@@ -27,9 +27,9 @@ from tests.unit.community.payments.test_accounts import (
     write_off,
 )
 
-from gridpact.community.actions import bookings
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.payments import bookings
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.opening_balances import make_opening_reference
 from gridpact.community.office import KEY

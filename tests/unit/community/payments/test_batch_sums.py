@@ -8,7 +8,7 @@ from tests.support.sepa_office import Run, book_entries, edit_members
 from tests.unit.community.payments.test_accounts import pay_cash
 from tests.unit.community.payments.test_unexecuted import ADA, BEN, book_row, list_debts, mark
 
-from gridpact.community.actions.bookings import book, list_unmatched, undo
+from gridpact.community.actions.payments.bookings import book, list_unmatched, undo
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of, dues, entries_of, unconfirmed_refunds
 from gridpact.community.payments.batches import take_back

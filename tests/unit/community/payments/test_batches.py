@@ -12,11 +12,11 @@ from tests.support.sepa_office import Run, book_entries, close_month
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun, ContinueRun
-from gridpact.community.actions.payments import BookPayments, CreateBankFiles, WriteOff
-from gridpact.community.actions.reminders import Remind, SendReminders
+from gridpact.community.actions.payments.bank import BookPayments, CreateBankFiles, WriteOff
+from gridpact.community.actions.payments.reminders import Remind, SendReminders
 from gridpact.community.actions.requests import Request
 from gridpact.community.banking import BatchItem, batch_of
 from gridpact.community.billing.issue_log import issued_documents

@@ -6,9 +6,9 @@ import pytest
 from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, Run, book_entries, edit_members
 from tests.unit.community.payments.test_mandates import return_adas_debit
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.banking import BankRow
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY

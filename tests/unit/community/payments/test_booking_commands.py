@@ -19,7 +19,8 @@ from tests.unit.community.payments.test_reconciliation import (
     store_payments,
 )
 
-from gridpact.community.actions.bookings import (
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.payments.bookings import (
     Question,
     book,
     confirm_refunds,
@@ -28,7 +29,6 @@ from gridpact.community.actions.bookings import (
     list_unmatched,
     undo,
 )
-from gridpact.community.actions.issuance.cancellation import cancel
 from gridpact.community.banking import BankRow, Payment
 from gridpact.community.database.bank import WRITTEN_OFF, Entry, State, select_refunds
 from gridpact.community.database.connection import read_database, write_database

@@ -23,9 +23,9 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.bookings import confirm_refunds
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.payments.bookings import confirm_refunds
 from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.banking import BankRow, Payment
 from gridpact.community.database.bank import import_payments

@@ -10,7 +10,7 @@ from tests.unit.community.payments.test_reconciliation import add, row
 from tests.unit.community.payments.test_unexecuted import book_row
 from tests.unit.community.payments.test_withdrawals import replace_documents
 
-from gridpact.community.actions.bookings import book
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.database.bank import State
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of

@@ -13,7 +13,7 @@ from tests.unit.community.payments.test_planned_files import change_ada
 from tests.unit.community.payments.test_unexecuted import ADA, BEN, book_row, list_debts, mark
 
 from gridpact.apps.web.office.payments import suggestions
-from gridpact.community.actions.bookings import list_unmatched, undo
+from gridpact.community.actions.payments.bookings import list_unmatched, undo
 from gridpact.community.invoicing.types import Mandate
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.balances import batches_of, dues, entries_of

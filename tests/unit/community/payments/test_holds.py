@@ -20,9 +20,9 @@ from tests.unit.community.payments.test_accounts import (
     write_off,
 )
 
-from gridpact.community.actions import bookings
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.payments import bookings
 from gridpact.community.office import KEY
 from gridpact.community.payments.batches import files_for_bank, take_back
 from gridpact.community.payments.holds import find_suggested_members

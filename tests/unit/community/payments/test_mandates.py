@@ -16,10 +16,10 @@ from tests.support.sepa_office import (
 )
 
 from gridpact import Community
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.members import ImportMembers
-from gridpact.community.actions.payments import BookPayments
-from gridpact.community.actions.returns import EnterReturnReason
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.members.edits import ImportMembers
+from gridpact.community.actions.payments.bank import BookPayments
+from gridpact.community.actions.payments.returns import EnterReturnReason
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.versions import read_version

@@ -33,8 +33,8 @@ from tests.unit.community.payments.test_reconciliation import (
     store_payments,
 )
 
-from gridpact.community.actions.bookings import confirm_refunds
-from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.payments.bookings import confirm_refunds
 from gridpact.community.banking import Batch, BatchItem, Payment
 from gridpact.community.database.bank import State, import_payments
 from gridpact.community.database.batches import delete_batches, insert_batch

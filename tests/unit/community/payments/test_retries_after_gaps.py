@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 from tests.support.sepa_office import BEN_IBAN, Run
 
-from gridpact.community.actions.bookings import book
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import entries_of
 from gridpact.node.signer.keyfile import unlock

@@ -14,15 +14,15 @@ from tests.support.sepa_office import Run, book_entries, configure
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking
 
-from gridpact.community.actions.bookings import (
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close, end_days
+from gridpact.community.actions.members.erasure import forget
+from gridpact.community.actions.payments.bookings import (
     book,
     confirm_refunds,
     list_questions,
     undo,
 )
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close, end_days
 from gridpact.community.banking import Payment
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.bank import State

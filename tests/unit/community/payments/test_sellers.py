@@ -8,8 +8,8 @@ from tests.support.seller_invoices import import_all
 from tests.support.sepa_office import SUN_IBAN, Run, book_entries, configure
 from tests.unit.community.payments.test_accounts import euros, list_problems, pay_cash
 
-from gridpact.community.actions.bookings import book, confirm_refunds
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.payments.bookings import book, confirm_refunds
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY

@@ -23,11 +23,11 @@ from tests.unit.apps.web.office_client import clicking, press, words_of
 from tests.unit.community.payments.test_accounts import set_opening
 
 from gridpact import Community
-from gridpact.community.actions import bookings
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.payments import WriteOff
-from gridpact.community.actions.reminder_letters import issue_reminders
-from gridpact.community.actions.shares import SetShares
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.payments import bookings
+from gridpact.community.actions.payments.bank import WriteOff
+from gridpact.community.actions.payments.reminder_letters import issue_reminders
+from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.billing.issue_log import list_own_documents
 from gridpact.community.database.journal import Account
 from gridpact.community.database.shares import make_share_reference

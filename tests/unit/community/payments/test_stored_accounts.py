@@ -21,9 +21,9 @@ from tests.unit.community.payments.test_accounts import (
 )
 
 from gridpact import Community
-from gridpact.community.actions import bookings
-from gridpact.community.actions.payments import CreateBankFiles, WriteOff
-from gridpact.community.actions.reminders import Remind
+from gridpact.community.actions.payments import bookings
+from gridpact.community.actions.payments.bank import CreateBankFiles, WriteOff
+from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.banking import BankRow
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.opening_balances import make_account_reference

@@ -9,7 +9,7 @@ from tests.support.trading_community import admit, day, run
 from tests.support.trading_invoices import TABLE, find_pdf, list_documents, report
 from tests.unit.community.banking.test_sepa import checked
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.node.signer.keyfile import unlock

@@ -14,10 +14,10 @@ from tests.support.sepa_office import (
     edit_members,
 )
 
-from gridpact.community.actions.bookings import book
 from gridpact.community.actions.execution import perform
+from gridpact.community.actions.payments.bookings import book
+from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
 from gridpact.community.actions.requests import Request
-from gridpact.community.actions.unexecuted import MarkNotExecuted
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import batches_of, dues, unconfirmed_refunds
 from gridpact.community.payments.unexecuted import count_unexecuted

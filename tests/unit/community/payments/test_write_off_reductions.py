@@ -22,12 +22,12 @@ from tests.unit.community.payments.test_accounts import (
 )
 
 from gridpact import Community
-from gridpact.community.actions import bookings
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.past_periods import CorrectPeriod
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.payments import bookings
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.database.write_offs import insert_write_off
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.labels import list_prepayments

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 from tests.support.community_folder import FIRST, SUN, day_file, new_office, take
 
-from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.members.table import read_members
 from gridpact.community.readings.amounts import (
     CONSUMPTION,

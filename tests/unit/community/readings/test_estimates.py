@@ -20,9 +20,9 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.imports.gap_filling import plan_gap_filling
-from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.readings.imports.gap_filling import plan_gap_filling
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.core.errors import InputError

@@ -10,9 +10,9 @@ from datetime import date
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, TODAY, day_file, join, take
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.issuance.close import close
-from gridpact.community.actions.registration.update import update_of
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.members.registration.update import update_of
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.directory import read_people, write_people

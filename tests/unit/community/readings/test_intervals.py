@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 from tests.support.community_folder import ADA, FIRST, SUN, bill, new_office, take
 
-from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.terms import point_id

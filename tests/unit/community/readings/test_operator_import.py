@@ -14,7 +14,7 @@ from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, writ
 from typer.testing import CliRunner, Result
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.imports.importer import require_past
+from gridpact.community.actions.readings.imports.importer import require_past
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import LEDGER, Office
 from gridpact.core.errors import InputError

@@ -15,8 +15,8 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.sites.folder import open_site
-from gridpact.community.actions.imports.importer import import_of
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.readings.updates import keep_final_values

@@ -8,8 +8,8 @@ from tests.support.community_folder import ADA, SUN, day_file, join, new_office,
 from tests.support.folder_templates import copy_office
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.settings.billing_calendar import BillingCalendar

@@ -17,14 +17,14 @@ from tests.support.community_folder import (
 from tests.support.document_cases import MEMBER
 from tests.support.tariff_settings import close_period, edit_settings
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.differences import AnswerDifferences
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.member_documents import documents_of
+from gridpact.community.actions.corrections.differences import AnswerDifferences
+from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.actions.execution import perform
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.member_documents import documents_of
-from gridpact.community.actions.members import EditMember, ImportMembers
+from gridpact.community.actions.members.edits import EditMember, ImportMembers
 from gridpact.community.actions.requests import Request
-from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.actions.types import Session
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.members import erase_member

@@ -10,8 +10,8 @@ import pytest
 from tests.support.community_folder import ADA, BEN, TODAY, day_file, month, take
 from tests.support.tariff_settings import close_period, edit_settings
 
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.member_documents import documents_of
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.member_documents import documents_of
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.member_types import Holding
 from gridpact.community.members.directory import read_people

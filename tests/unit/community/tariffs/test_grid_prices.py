@@ -13,13 +13,13 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
-from gridpact.community.actions.accepted_timeline import record_timeline
-from gridpact.community.actions.differences import AnswerDifferences
+from gridpact.community.actions.billing.accepted_timeline import record_timeline
+from gridpact.community.actions.billing.issuance.close import preview
+from gridpact.community.actions.corrections.differences import AnswerDifferences
+from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.actions.execution import perform
-from gridpact.community.actions.issuance.close import preview
 from gridpact.community.actions.requests import Request
-from gridpact.community.actions.settings_file import parse_settings
-from gridpact.community.actions.timeline import SetFirstDay
+from gridpact.community.actions.settings.settings_file import parse_settings
 from gridpact.community.actions.types import Session
 from gridpact.community.database.connection import write_database
 from gridpact.community.ledger_days import settled_grid_prices

@@ -22,7 +22,7 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office

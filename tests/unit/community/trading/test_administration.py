@@ -14,8 +14,8 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.meter.settings import read_device
 from gridpact.community import office as office_module
-from gridpact.community.actions import voting
-from gridpact.community.actions.office_key import replace_key
+from gridpact.community.actions.backups.office_key import replace_key
+from gridpact.community.actions.governance import voting
 from gridpact.community.ledger import cache as ledger_cache
 from gridpact.community.office import Office
 from gridpact.core.errors import StoreError

@@ -12,8 +12,8 @@ from tests.support.node_runs import advance, at, count_verdicts, read_value
 from tests.support.trading_community import TABLE, admit, day, day_file, found, run
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.office_key import replace_key
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.backups.office_key import replace_key
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Side, SlotContracts, SlotOrders, SlotState, Verdict
 from gridpact.core.model.certificates import DatedPremium, Premiums

@@ -29,7 +29,7 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.billing.issuance.close import close, end_days
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.trading.market_days import explain_open_days, plan_day_billing

@@ -4,7 +4,7 @@ import pytest
 from tests.support.trading_community import run
 from tests.support.trading_invoices import JANUARY, TABLE, report, start, trade, write_day
 
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.office import Office
 
 TOPICS = ("certificates", "allowances", "damages")

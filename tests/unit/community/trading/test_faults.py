@@ -11,7 +11,7 @@ from tests.support.node_runs import advance, at, count_verdicts, read_value
 from tests.support.trading_community import TABLE, admit, day, day_file, found, run
 from tests.support.trading_invoices import find_pdf, list_documents
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, MARKET
 from gridpact.core.model import SlotOrders, Verdict
 from gridpact.ledger.kernel import Account, account_key

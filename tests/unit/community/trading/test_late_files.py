@@ -7,8 +7,8 @@ from tests.support.trading_community import day, run
 from tests.support.trading_invoices import JANUARY, catch_up, report, start, trade, write_day
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.trading.terms import format_terms
 from gridpact.core.errors import InputError

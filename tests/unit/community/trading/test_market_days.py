@@ -32,7 +32,7 @@ from tests.support.trading_invoices import (
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community import clock
-from gridpact.community.actions.issuance.close import preview
+from gridpact.community.actions.billing.issuance.close import preview
 from gridpact.community.billing.daily_energy import read_days
 from gridpact.community.billing.drafts import note_estimates
 from gridpact.community.billing.mail import letters_of, send_letters

@@ -17,7 +17,7 @@ from tests.unit.apps.web.member.member_client import browse, read_form
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.founding import Founding
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.community.views.elections import _explain, read_election

@@ -7,7 +7,7 @@ from tests.support.trading_community import TABLE, admit, day, init, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
-from gridpact.community.actions.registration.editing import plan_edit, plan_refresh
+from gridpact.community.actions.members.registration.editing import plan_edit, plan_refresh
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode

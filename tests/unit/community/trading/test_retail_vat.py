@@ -7,11 +7,11 @@ from tests.support.document_cases import INVOICE
 from tests.support.trading_community import TABLE, found, run
 
 from gridpact import Community
-from gridpact.community.actions.members import ImportMembers
+from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
-from gridpact.community.actions.settings import SaveSettings
-from gridpact.community.actions.settings_file import read_settings_text
-from gridpact.community.actions.terms import ChangeTerms
+from gridpact.community.actions.settings.edits import SaveSettings
+from gridpact.community.actions.settings.settings_file import read_settings_text
+from gridpact.community.actions.trading.terms import ChangeTerms
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 

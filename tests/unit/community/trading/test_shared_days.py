@@ -10,7 +10,7 @@ from tests.support.community_folder import bill
 from tests.support.trading_community import TABLE, admit, day, day_file, init, run
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.settings_file import read_settings_text, save_settings
+from gridpact.community.actions.settings.settings_file import read_settings_text, save_settings
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, MARKET, SETTINGS, Office, Task
 from gridpact.community.readings.staleness import simulate

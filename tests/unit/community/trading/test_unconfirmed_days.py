@@ -19,10 +19,10 @@ from tests.unit.community.members.test_pseudonyms import move_onto_validators
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.past_periods import CorrectPeriod
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.pseudonyms import Pseudonyms, save_pseudonyms
 from gridpact.community.members.terms import point_id

@@ -9,10 +9,10 @@ from tests.support.sepa_office import NEW_IBAN, build_office, close_month, confi
 from tests.support.trading_community import run
 from tests.unit.apps.web.office_client import clicking
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.bookings import book, draft_booking
-from gridpact.community.actions.payments import CreateBankFiles
-from gridpact.community.actions.reminders import Remind, identify_reminder
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bookings import book, draft_booking
+from gridpact.community.actions.payments.reminders import Remind, identify_reminder
 from gridpact.community.database.versions import read_version
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import entries_of

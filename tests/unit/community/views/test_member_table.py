@@ -8,7 +8,7 @@ import pytest
 from tests.support import trading_community
 from tests.support.community_folder import ADA, BEN, KEY, SUN, new_office, unlock
 
-from gridpact.community.actions.registration.update import update_of
+from gridpact.community.actions.members.registration.update import update_of
 from gridpact.community.members.directory import read_people
 from gridpact.community.trading.agents import replace_instructions
 from gridpact.community.views.member_table import tabulate_members, write_csv, write_workbook

@@ -16,7 +16,7 @@ from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse
 from tests.unit.apps.web.office_client import clicking, words_of
-from tests.unit.community.actions.test_past_periods import (
+from tests.unit.community.actions.corrections.test_past_periods import (
     DAYS,
     DECEMBER,
     NOVEMBER,
@@ -28,13 +28,13 @@ from tests.unit.community.actions.test_past_periods import (
 )
 
 from gridpact import Community
-from gridpact.community.actions.billing import CancelDocument
-from gridpact.community.actions.manual_rows import AddManualRow
-from gridpact.community.actions.members import EraseMember
-from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.payments import RecordCashPayment, WriteOff
-from gridpact.community.actions.supplier_prices import SetSupplierPrices
+from gridpact.community.actions.billing.documents import CancelDocument
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.members.edits import EraseMember
+from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
+from gridpact.community.actions.payments.bank import RecordCashPayment, WriteOff
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.office import LEDGER, Office

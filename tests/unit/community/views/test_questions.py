@@ -23,10 +23,10 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, press
 
 from gridpact import Community
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.members import ImportMembers
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.database.answers import read_answers
 from gridpact.community.members.table import read_members
 from gridpact.community.office import SETTINGS, Office

@@ -23,11 +23,11 @@ from tests.support.tariff_settings import edit_settings, time_table
 from tests.support.trading_community import run
 
 from gridpact import Community
-from gridpact.community.actions.opening_balances import SetOpeningBalances
-from gridpact.community.actions.payments import CreateBankFiles
+from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
+from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.actions.questions import LeaveAsItIs
-from gridpact.community.actions.readings import ImportReadings
-from gridpact.community.actions.shares import SetShares
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.opening_balances import make_account_reference
 from gridpact.community.office import SETTINGS, Office

@@ -8,8 +8,8 @@ from tests.support.node_runs import at, count_verdicts, read_value
 from tests.support.trading_community import TABLE, admit, day, found, init, run
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.registration.editing import plan_refresh
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.members.registration.editing import plan_refresh
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.device_limits import Rating, rating_key

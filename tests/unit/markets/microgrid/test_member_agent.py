@@ -19,7 +19,7 @@ from tests.support.solver_days import (
 from tests.support.trading_community import day, run
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, Office
 from gridpact.core.errors import InputError
 from gridpact.core.model import MicrogridBid, MicrogridTerms, Phase, Storage, Verdict

@@ -70,7 +70,7 @@ def table(
 
     Example: `gridpact community accountant table sonnfeld bmd --save accounts.toml`
     """
-    from gridpact.community.actions.account_tables import SaveAccountTable
+    from gridpact.community.actions.books.account_tables import SaveAccountTable
     from gridpact.community.views.books.accountant.table import read_chart, read_table_text
     from gridpact.core.files import read_text
 

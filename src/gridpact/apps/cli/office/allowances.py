@@ -52,7 +52,7 @@ def allowances(
     Example: `gridpact community allowances sonnfeld --set per_day=2.5 --set fine=10`
     """
     from gridpact.apps.cli.validators.proposals import print_proposals
-    from gridpact.community.actions.allowances import ChangeAllowances
+    from gridpact.community.actions.trading.allowances import ChangeAllowances
     from gridpact.community.office import LEDGER, command_line
     from gridpact.community.views.allowances import summarize_scheme
     from gridpact.node.candidacy import require_started
@@ -103,7 +103,7 @@ def check_first_terms(folder: Path, founding: Founding, per_day: str | None) -> 
 
 def start_scheme(folder: Path, per_day: str | None) -> list[str]:
     """Give a new community the allowances of `init --allowances`, and describe them."""
-    from gridpact.community.actions.allowances import propose_allowances
+    from gridpact.community.actions.trading.allowances import propose_allowances
 
     if per_day is None:
         return []

@@ -60,9 +60,9 @@ def answer(
 
 def _choose_action(question: str, reply: str, reason: str, amounts: list[str]) -> Action[Any, Any]:
     """Return the action that gives an answer."""
-    from gridpact.community.actions.differences import AnswerDifferences
+    from gridpact.community.actions.corrections.differences import AnswerDifferences
+    from gridpact.community.actions.corrections.timeline import SetFirstDay
     from gridpact.community.actions.questions import LeaveAsItIs
-    from gridpact.community.actions.timeline import SetFirstDay
     from gridpact.community.database.answers import LEAVE
     from gridpact.community.facts.differences import BILL
     from gridpact.community.views.timeline_questions import CORRECTION, FIRST_DAY

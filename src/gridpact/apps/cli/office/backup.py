@@ -77,7 +77,7 @@ def confirm_restore(
     Example: `gridpact community confirm-restore sonnfeld --last-number 2026-0042`
     """
     from gridpact.apps.web.restored_accounts import end_restored_access
-    from gridpact.community.actions.settings import ConfirmRestore
+    from gridpact.community.actions.settings.edits import ConfirmRestore
     from gridpact.community.billing.issue_log import Numbering
     from gridpact.community.invoicing.references import parse_issuer
     from gridpact.community.modes.lookup import get_mode
@@ -110,7 +110,7 @@ def rebuild(
 
     Example: `gridpact community rebuild sonnfeld 2026-11 --date 2026-12-03`
     """
-    from gridpact.community.actions.issuance.rebuild import rebuild_period
+    from gridpact.community.actions.billing.issuance.rebuild import rebuild_period
     from gridpact.community.office import command_line
 
     command.with_resource(copy_afterwards(folder))

@@ -115,7 +115,7 @@ def import_(
     Example: `gridpact community bank import sonnfeld statement.xml`
     """
     from gridpact.apps.cli.office.pay_report import encode_report
-    from gridpact.community.actions.payments import BookPayments
+    from gridpact.community.actions.payments.bank import BookPayments
     from gridpact.community.banking.readers.mapping import ColumnQuestionError
     from gridpact.community.payments.balances import unconfirmed_refunds
 
@@ -243,7 +243,7 @@ def undo(
 
     Example: `gridpact community bank undo sonnfeld E17`
     """
-    from gridpact.community.actions.payments import UndoBookings
+    from gridpact.community.actions.payments.bank import UndoBookings
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     undone = runner.run(UndoBookings(entries)).result
@@ -264,7 +264,7 @@ def refund(
     Example: `gridpact community bank refund sonnfeld 2026-0004`
     """
     from gridpact.apps.cli.office.pay_report import encode_item
-    from gridpact.community.actions.payments import ConfirmRefunds
+    from gridpact.community.actions.payments.bank import ConfirmRefunds
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     items = runner.run(ConfirmRefunds(invoices)).result
@@ -285,7 +285,7 @@ def write_off(
 
     Example: `gridpact community bank write-off sonnfeld 2026-0004`
     """
-    from gridpact.community.actions.payments import WriteOff
+    from gridpact.community.actions.payments.bank import WriteOff
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
     entries = runner.run(WriteOff(invoices)).result
@@ -358,7 +358,7 @@ def _print(output: Output, as_json: bool, runner: Runner | None = None) -> None:
 
 def _list_entries(office: Office, *, only_unmatched: bool) -> Output:
     from gridpact.apps.cli.office.pay_report import encode_question
-    from gridpact.community.actions.bookings import list_unmatched
+    from gridpact.community.actions.payments.bookings import list_unmatched
     from gridpact.community.payments.balances import entries_of
 
     if not only_unmatched:
@@ -398,7 +398,7 @@ def _report_entries(
 
 def _create_files(runner: Runner) -> Output:
     """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
-    from gridpact.community.actions.payments import CreateBankFiles
+    from gridpact.community.actions.payments.bank import CreateBankFiles
     from gridpact.community.office import command_line
     from gridpact.community.payments.balances import unconfirmed_refunds
 
@@ -425,7 +425,7 @@ def _create_files(runner: Runner) -> Output:
 
 
 def _enter_reason(runner: Runner, value: str) -> Output:
-    from gridpact.community.actions.returns import EnterReturnReason
+    from gridpact.community.actions.payments.returns import EnterReturnReason
 
     entry, _, code = value.partition("=")
     summary = str(runner.run(EnterReturnReason(entry, code)).summary)
@@ -434,7 +434,7 @@ def _enter_reason(runner: Runner, value: str) -> Output:
 
 def _withdraw_file(runner: Runner, file: str) -> Output:
     """Withdraw a file that the bank did not execute, and name the next step."""
-    from gridpact.community.actions.payments import WithdrawBankFile
+    from gridpact.community.actions.payments.bank import WithdrawBankFile
     from gridpact.community.office import command_line
 
     office, (payments, outdated) = runner.office, runner.run(WithdrawBankFile(file)).result
@@ -449,7 +449,7 @@ def _withdraw_file(runner: Runner, file: str) -> Output:
 
 
 def _mark_not_executed(runner: Runner, value: str) -> Output:
-    from gridpact.community.actions.unexecuted import MarkNotExecuted
+    from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
 
     invoice, _, file = value.partition("=")
     outcome = runner.run(MarkNotExecuted(invoice, Path(file).name))

@@ -54,7 +54,7 @@ def close(
 
     Example: `gridpact community close sonnfeld 2026-11`
     """
-    from gridpact.community.actions.billing import ClosePeriod
+    from gridpact.community.actions.billing.documents import ClosePeriod
     from gridpact.community.actions.types import Plan
     from gridpact.community.views.trial import assume_billed, compare_totals
     from gridpact.core.text.amounts import counted
@@ -122,7 +122,7 @@ def cancel(
 
     Example: `gridpact community cancel sonnfeld 2026-0017`
     """
-    from gridpact.community.actions.billing import CancelDocument
+    from gridpact.community.actions.billing.documents import CancelDocument
     from gridpact.community.office import command_line
 
     output = JsonOutput(command, as_json)

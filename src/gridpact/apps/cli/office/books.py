@@ -158,7 +158,7 @@ def sales(
 
     Example: `gridpact community sales sonnfeld 2026-11 --seller "Ada Moser" --out statements`
     """
-    from gridpact.community.actions.payments import MarkForSellers
+    from gridpact.community.actions.payments.bank import MarkForSellers
     from gridpact.community.views.books.pdf import write_pdf
     from gridpact.community.views.books.records import read_records
     from gridpact.community.views.books.sales import compute_sales_statements

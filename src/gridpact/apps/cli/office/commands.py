@@ -96,7 +96,7 @@ def open_key(office: Office, passphrase_file: Path | None) -> SigningKey:
 
 def unlock_office_key(folder: Path, passphrase_file: Path | None) -> SigningKey:
     """Open the office's key as `open_key` does, without reading the community's records."""
-    from gridpact.community.actions.office_key import check_key
+    from gridpact.community.actions.backups.office_key import check_key
     from gridpact.community.office import KEY, command_line
     from gridpact.node.signer.keyfile import unlock_with
 

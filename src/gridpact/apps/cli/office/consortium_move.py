@@ -13,6 +13,7 @@ from gridpact.apps.cli.office.commands import DRY_RUN, lock_office, open_office,
 from gridpact.apps.cli.office.final_copy import copy_afterwards
 from gridpact.apps.cli.office.market_options import list_given
 from gridpact.community.actions.backups.copier import secure_records
+from gridpact.community.actions.governance.voting import submit_proposal
 from gridpact.community.actions.succession.consortium import (
     await_successor,
     begin_attempt,
@@ -23,7 +24,6 @@ from gridpact.community.actions.succession.consortium import (
 )
 from gridpact.community.actions.succession.move import finish_move
 from gridpact.community.actions.succession.plan import Destination
-from gridpact.community.actions.voting import submit_proposal
 from gridpact.community.governance.move_texts import describe_move, name_voting
 from gridpact.community.governance.summaries import summarize_proposals
 from gridpact.community.office import LEDGER, Office, command_line, is_moving

@@ -88,7 +88,7 @@ def offer(
 
     Example: `gridpact community contract offer roof m1 --share 25 --price 9 --first-day 2027-01-01`
     """
-    from gridpact.community.actions import contract_steps as actions
+    from gridpact.community.actions.contracts import steps as actions
 
     runner = Runner(command, folder, passphrase_file)
     office = _require_contracts(runner.office)
@@ -115,7 +115,7 @@ def withdraw(
 
     Example: `gridpact community contract withdraw roof m1.2`
     """
-    from gridpact.community.actions import contract_steps as actions
+    from gridpact.community.actions.contracts import steps as actions
 
     runner = Runner(command, folder, passphrase_file)
     office = _require_contracts(runner.office)
@@ -139,7 +139,7 @@ def accept(
 
     Example: `gridpact community contract accept roof m1.2 "Ben Kern"`
     """
-    from gridpact.community.actions import contract_steps as actions
+    from gridpact.community.actions.contracts import steps as actions
 
     runner = Runner(command, folder, passphrase_file)
     office = _require_contracts(runner.office)
@@ -165,7 +165,7 @@ def change_price(
 
     Example: `gridpact community contract price roof m1.2 --price 13.5`
     """
-    from gridpact.community.actions import contract_steps as actions
+    from gridpact.community.actions.contracts import steps as actions
 
     runner = Runner(command, folder, passphrase_file)
     office, micro = _require_contracts(runner.office), _parse_number("--price", price)
@@ -202,7 +202,7 @@ def end(
 
     Example: `gridpact community contract end roof m1.2 "Ben Kern"`
     """
-    from gridpact.community.actions import contract_steps as actions
+    from gridpact.community.actions.contracts import steps as actions
 
     runner = Runner(command, folder, passphrase_file)
     office = _require_contracts(runner.office)
@@ -262,7 +262,7 @@ def export(
 
 def _sign(runner: Runner, person: Person, step: Callable[..., SupplyContract]) -> SupplyContract:
     """Sign a contract action in a member's name, and notify the other party by e-mail."""
-    from gridpact.community.actions.contracts import SignContractStep
+    from gridpact.community.actions.contracts.signing import SignContractStep
     from gridpact.community.mail import password as mail_password
 
     session, office = runner.session, runner.office

@@ -42,7 +42,7 @@ def correct(
 
     Example: `gridpact community correct sonnfeld 2026-11 prices --dry-run`
     """
-    from gridpact.community.actions.past_periods import CorrectPeriod
+    from gridpact.community.actions.corrections.past_periods import CorrectPeriod
     from gridpact.community.office import command_line
     from gridpact.community.views.corrections import list_differences
 
@@ -108,7 +108,7 @@ def add(
 
     Example: `gridpact community row add sonnfeld "Ada Moser" "Returned debit" --amount 3.50`
     """
-    from gridpact.community.actions.manual_rows import AddManualRow
+    from gridpact.community.actions.corrections.manual_rows import AddManualRow
 
     cents = parse_cents(amount)
     output, runner = JsonOutput(command, as_json), Runner(command, folder)
@@ -148,7 +148,7 @@ def withdraw(
 
     Example: `gridpact community row withdraw sonnfeld 3`
     """
-    from gridpact.community.actions.manual_rows import WithdrawManualRow
+    from gridpact.community.actions.corrections.manual_rows import WithdrawManualRow
 
     output, runner = JsonOutput(command, as_json), Runner(command, folder)
     typer.echo(str(runner.run(WithdrawManualRow(number)).summary))
@@ -167,7 +167,7 @@ def lock(
 
     Example: `gridpact community lock sonnfeld 2026`
     """
-    from gridpact.community.actions.past_periods import LockYear
+    from gridpact.community.actions.corrections.past_periods import LockYear
 
     output, runner = JsonOutput(command, as_json), Runner(command, folder, strict=strict)
     typer.echo(str(runner.run(LockYear(year, not undo)).summary))

@@ -17,7 +17,7 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gridpact.community.actions.eda import Process
+    from gridpact.community.actions.readings.eda import Process
 
 eda = typer.Typer(
     name="eda",
@@ -168,7 +168,7 @@ def _send(
     as_json: bool,
     community_id: str = "",
 ) -> None:
-    from gridpact.community.actions.eda import SendEdaRequest
+    from gridpact.community.actions.readings.eda import SendEdaRequest
 
     output, (process, point, first, last) = JsonOutput(command, as_json), request
     days = first.date() if first else None, last.date() if last else None

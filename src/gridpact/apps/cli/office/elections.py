@@ -31,7 +31,7 @@ def vote(
 
     Example: `gridpact community vote sonnfeld "Ada Moser" --back stadtwerke`
     """
-    from gridpact.community.actions.elections import CastVote
+    from gridpact.community.actions.governance.elections import CastVote
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.views.elections import read_vote
 
@@ -80,7 +80,7 @@ def election(folder: Folder, as_json: Json = False) -> None:
 
 
 def _require_election(view: LedgerView) -> ElectionReport:
-    from gridpact.community.actions.elections import NO_ELECTIONS
+    from gridpact.community.actions.governance.elections import NO_ELECTIONS
     from gridpact.community.views.elections import read_election
 
     if (report := read_election(view)) is None:

@@ -66,7 +66,7 @@ def add(
 
     Example: `gridpact community entry add sonnfeld Postage --cost 12.50 --text "Stamps"`
     """
-    from gridpact.community.actions.entries import AddCashEntry
+    from gridpact.community.actions.books.entries import AddCashEntry
 
     if bool(income) == bool(cost):
         raise InputError([Problem("amount", "Give either --income or --cost.")])
@@ -98,7 +98,7 @@ def categorize(
 
     Example: `gridpact community entry categorize sonnfeld E12 Grants`
     """
-    from gridpact.community.actions.entries import CategorizeEntry
+    from gridpact.community.actions.books.entries import CategorizeEntry
 
     runner = Runner(command, folder, quiet=as_json)
     runner.run(CategorizeEntry(voucher, _parse_category(category, vat, neutral)))
@@ -113,7 +113,7 @@ def reverse(
 
     Example: `gridpact community entry reverse sonnfeld C3`
     """
-    from gridpact.community.actions.entries import ReverseEntry
+    from gridpact.community.actions.books.entries import ReverseEntry
 
     runner = Runner(command, folder, quiet=as_json)
     runner.run(ReverseEntry(voucher))

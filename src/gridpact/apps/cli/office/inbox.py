@@ -40,8 +40,8 @@ def inbox(
 
     Example: `gridpact community inbox sonnfeld --passphrase-file office.pass`
     """
-    from gridpact.community.actions.mailbox import FetchMail, skip_waiting_time
-    from gridpact.community.actions.readings import ProcessInbox
+    from gridpact.community.actions.mail.mailbox import FetchMail, skip_waiting_time
+    from gridpact.community.actions.readings.meter_files import ProcessInbox
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.readings.inbox import describe_held
     from gridpact.core.text.amounts import counted
@@ -103,7 +103,7 @@ def formats(
 
     Example: `gridpact community formats sonnfeld --forget confirmed-1`
     """
-    from gridpact.community.actions.readings import ForgetFormat
+    from gridpact.community.actions.readings.meter_files import ForgetFormat
     from gridpact.community.readings.formats import FORMATS, describe_columns, load_formats
 
     if forget:

@@ -83,8 +83,8 @@ def init(
 
     Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
     """
+    from gridpact.community.actions.backups.office_key import new_code
     from gridpact.community.actions.founding import create_community
-    from gridpact.community.actions.office_key import new_code
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
     from gridpact.community.office import KEY, SETTINGS, command_line
     from gridpact.community.settings import CONTRACTS, example

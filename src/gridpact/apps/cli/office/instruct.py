@@ -32,7 +32,7 @@ def instruct(
 
     Example: `gridpact community instruct sonnfeld "Ada Moser" --set sell_above=12`
     """
-    from gridpact.community.actions.member_devices import ReplaceInstructions
+    from gridpact.community.actions.trading.member_devices import ReplaceInstructions
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.trading.agents import read_instructions
 

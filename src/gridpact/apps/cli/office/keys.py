@@ -55,7 +55,7 @@ def key(
 
     Example: `gridpact community key sonnfeld`
     """
-    from gridpact.community.actions.member_devices import ResumeMemberKey, SuspendMemberKey
+    from gridpact.community.actions.trading.member_devices import ResumeMemberKey, SuspendMemberKey
 
     of_member = {"--public-key": public_key, "--suspend": suspend, "--resume": resume}
     given = [name for name, value in of_member.items() if value not in (None, False)]
@@ -86,7 +86,10 @@ def key(
 def _replace_office_key(
     runner: Runner, passphrase_file: Path | None, new_passphrase_file: Path | None, *, is_lost: bool
 ) -> None:
-    from gridpact.community.actions.office_key import decrypt_with_recovery_code, replace_key
+    from gridpact.community.actions.backups.office_key import (
+        decrypt_with_recovery_code,
+        replace_key,
+    )
     from gridpact.community.office import KEY
     from gridpact.node.signer.keyfile import find_passphrase, unlock_with
 
@@ -132,7 +135,7 @@ def _warn_of_old_code(folder: Path) -> None:
 
 
 def _replace_member_key(runner: Runner, member: str, public_key: bytes | None) -> None:
-    from gridpact.community.actions.member_devices import ReplaceMemberKey
+    from gridpact.community.actions.trading.member_devices import ReplaceMemberKey
     from gridpact.community.members.keys import (
         is_key_pending,
         is_key_suspended,
@@ -178,7 +181,7 @@ def approve(
 
     Example: `gridpact community approve node m7 ada.key`
     """
-    from gridpact.community.actions.voting import approve_key
+    from gridpact.community.actions.governance.voting import approve_key
 
     approve_key(folder, member, _read_key(public_key, "KEY"))
     typer.echo("approved; the office puts the key in force with `gridpact community members`")

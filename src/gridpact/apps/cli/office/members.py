@@ -43,7 +43,7 @@ def members(
 
     Example: `gridpact community members sonnfeld members.xlsx`
     """
-    from gridpact.community.actions.members import ImportMembers
+    from gridpact.community.actions.members.edits import ImportMembers
     from gridpact.community.backups.restore import is_restored
     from gridpact.core.text.amounts import counted
 
@@ -103,7 +103,7 @@ def forget(
     Example: `gridpact community forget sonnfeld "Ben Kern"`
     """
     from gridpact.apps.web.erasure import remove_forgotten
-    from gridpact.community.actions.members import EraseMember
+    from gridpact.community.actions.members.edits import EraseMember
     from gridpact.community.office import command_line
 
     output = JsonOutput(command, as_json)

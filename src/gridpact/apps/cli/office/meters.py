@@ -34,7 +34,7 @@ def meter(
 
     Example: `gridpact community meter sonnfeld Ada --server https://energy.example.org`
     """
-    from gridpact.community.actions.member_devices import IssueMeterKey, RevokeMeterKey
+    from gridpact.community.actions.trading.member_devices import IssueMeterKey, RevokeMeterKey
     from gridpact.community.members.directory import person_named, read_people
 
     if revoke == (server is not None):

@@ -77,7 +77,7 @@ def supplier(
 
     Example: `gridpact community supplier sonnfeld "Ada Moser" --retail 28.5`
     """
-    from gridpact.community.actions.supplier_prices import SetSupplierPrices
+    from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
     from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.tariffs.prices import cents_text

@@ -123,9 +123,13 @@ def _require_copy(folder: Path) -> None:
 
 
 def _choose_target(runner: Runner, target: Target | None) -> list[str]:
+    from gridpact.community.actions.backups.office_copy import (
+        ChooseTarget,
+        check_choice,
+        require_working,
+    )
+    from gridpact.community.actions.backups.office_key import new_code
     from gridpact.community.actions.backups.records import RECOVERY
-    from gridpact.community.actions.office_copy import ChooseTarget, check_choice, require_working
-    from gridpact.community.actions.office_key import new_code
     from gridpact.community.demo_guard import require_real
     from gridpact.community.office import KEY
     from gridpact.node.signer.keyfile import is_sealed
@@ -142,8 +146,8 @@ def _choose_target(runner: Runner, target: Target | None) -> list[str]:
 
 
 def _decide(runner: Runner, *, releases: bool) -> list[str]:
+    from gridpact.community.actions.backups.office_copy import ReleaseFiles, ReplaceCopy
     from gridpact.community.actions.backups.target_copier import update_target
-    from gridpact.community.actions.office_copy import ReleaseFiles, ReplaceCopy
 
     if not releases:
         return [str(runner.run(ReplaceCopy()).summary)]

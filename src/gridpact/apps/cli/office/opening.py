@@ -48,9 +48,12 @@ def opening(
 
     Example: `gridpact community opening sonnfeld balances.csv --date 2026-12-31`
     """
-    from gridpact.community.actions.account_balances import SetAccountBalances, split_account_lines
-    from gridpact.community.actions.opening_balances import SetOpeningBalances
-    from gridpact.community.actions.shares import SetShares
+    from gridpact.community.actions.books.account_balances import (
+        SetAccountBalances,
+        split_account_lines,
+    )
+    from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
+    from gridpact.community.actions.payments.shares import SetShares
     from gridpact.energy.tables.dialect import decode_text
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json)

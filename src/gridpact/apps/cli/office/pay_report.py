@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.bookings import BookingOutcome
+from gridpact.community.actions.payments.bookings import BookingOutcome
 from gridpact.community.database.bank import State
 from gridpact.community.database.opening_balances import parse_account_reference
 from gridpact.community.office import Office, command_line
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from gridpact.community.actions.bookings import Question, Report
+    from gridpact.community.actions.payments.bookings import Question, Report
     from gridpact.community.banking import OpenItem
     from gridpact.community.database.bank import Entry
 

@@ -45,7 +45,7 @@ def import_(
     """
     from gridpact.apps.cli.office.amounts import print_amounts
     from gridpact.apps.cli.simulation.init import profile_keys
-    from gridpact.community.actions.readings import ImportReadings
+    from gridpact.community.actions.readings.meter_files import ImportReadings
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.office import KEY, SETTINGS, command_line
     from gridpact.core.errors import InputError, Problem

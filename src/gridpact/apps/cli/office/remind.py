@@ -34,7 +34,7 @@ def remind(
     """
     from dataclasses import asdict
 
-    from gridpact.community.actions.reminders import Remind, SendReminders
+    from gridpact.community.actions.payments.reminders import Remind, SendReminders
     from gridpact.community.payments.balances import booked_until
     from gridpact.community.views.reminders import path_of
 

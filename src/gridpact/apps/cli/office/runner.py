@@ -69,7 +69,7 @@ class Runner:
 
     def _anchor_changes(self) -> None:
         if self._has_applied and self.office.settings.parent:
-            from gridpact.community.actions.anchoring import anchor_if_due
+            from gridpact.community.actions.governance.anchoring import anchor_if_due
 
             status = anchor_if_due(self.office.folder)
             if status and status.contact.error and not self._quiet:
@@ -129,7 +129,7 @@ class Runner:
     ) -> ActionOutcome[Result]:
         """Keep a command from printing files that the copy lacks, unless a person agrees."""
         from gridpact.community.actions import execution
-        from gridpact.community.actions.office_copy import ReleaseFiles
+        from gridpact.community.actions.backups.office_copy import ReleaseFiles
         from gridpact.community.findings import build_stop
         from gridpact.community.office import command_line
         from gridpact.community.views.office_copy import UNCONFIRMED

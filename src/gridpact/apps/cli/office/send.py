@@ -31,7 +31,7 @@ def send(
 
     Example: `gridpact community send sonnfeld 2026-11 --password-file mail.txt`
     """
-    from gridpact.community.actions.billing import SendDocuments
+    from gridpact.community.actions.billing.documents import SendDocuments
     from gridpact.community.office import SETTINGS
     from gridpact.core.text.amounts import counted
 

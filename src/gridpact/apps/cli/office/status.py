@@ -45,7 +45,7 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
 
 
 def _print_state(snapshot: Snapshot) -> None:
-    from gridpact.community.actions.payments import check_unmatched_entries
+    from gridpact.community.actions.payments.bank import check_unmatched_entries
     from gridpact.community.backups.restore import read_restore
     from gridpact.community.billing.issue_log import read_closed_bills
     from gridpact.community.demo_guard import is_demo
@@ -125,7 +125,7 @@ def _print_state(snapshot: Snapshot) -> None:
 
 def _describe_periods(snapshot: Snapshot) -> Iterator[str]:
     """Say of each period that has all its readings whether it can be billed."""
-    from gridpact.community.actions.issuance.readiness import check_readiness
+    from gridpact.community.actions.billing.issuance.readiness import check_readiness
     from gridpact.community.office import command_line
     from gridpact.community.views.monthly_run import list_open_periods
     from gridpact.community.views.periods import State

@@ -52,7 +52,7 @@ def terms(
     Example: `gridpact community terms sonnfeld retail=29 --from 2027-01-01`
     """
     from gridpact.apps.cli.validators.proposals import print_proposals
-    from gridpact.community.actions.terms import ChangeTerms
+    from gridpact.community.actions.trading.terms import ChangeTerms
     from gridpact.community.office import SETTINGS
     from gridpact.community.trading.retail_vat import check_retail_vat
     from gridpact.community.trading.terms import warn_of_low_prices

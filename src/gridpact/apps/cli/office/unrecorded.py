@@ -90,7 +90,7 @@ def recover(
 
     Example: `gridpact community recover sonnfeld sent-invoices/`
     """
-    from gridpact.community.actions.unrecorded import RecoverDocuments
+    from gridpact.community.actions.backups.unrecorded import RecoverDocuments
 
     output = JsonOutput(command, as_json)
     runner = Runner(command, folder, passphrase_file, may_lack_members=True)
@@ -123,7 +123,7 @@ def reverse(
 
     Example: `gridpact community reverse sonnfeld m3/2026-11 m3:bookings`
     """
-    from gridpact.community.actions.unrecorded import ReverseEntries
+    from gridpact.community.actions.backups.unrecorded import ReverseEntries
 
     output = JsonOutput(command, as_json)
     runner = Runner(command, folder, passphrase_file, may_lack_members=True)

@@ -119,7 +119,7 @@ def anchor(
 
 
 def _anchor_community(folder: Path, *, as_json: bool) -> None:
-    from gridpact.community.actions.anchoring import anchor_now
+    from gridpact.community.actions.governance.anchoring import anchor_now
     from gridpact.community.views.anchoring import describe_anchors
 
     status = anchor_now(folder)

@@ -113,7 +113,7 @@ def approve(folder: Folder, request: Subject, key: Key = None, as_json: Json = F
     Example: `gridpact validator approval approve stadtwerk m2-1`
     """
     from gridpact.apps.cli.validators.oversight import acknowledge, release
-    from gridpact.community.actions.oversight import names_days, names_notices
+    from gridpact.community.actions.governance.oversight import names_days, names_notices
 
     if names_days(request):
         release(folder, open_duty_key(folder, key), request, as_json=as_json)
@@ -139,7 +139,7 @@ def book(command: typer.Context, folder: Folder, passphrase_file: Passphrase = N
     Example: `gridpact validator approval book sonnfeld`
     """
     from gridpact.apps.cli.office.runner import Runner
-    from gridpact.community.actions.payments import BookPayments
+    from gridpact.community.actions.payments.bank import BookPayments
     from gridpact.community.payments.approval_summaries import read_requests
 
     Runner(command, folder, passphrase_file).run(BookPayments())
@@ -150,7 +150,7 @@ def book(command: typer.Context, folder: Folder, passphrase_file: Passphrase = N
 
 
 def _answer(folder: Path, request: str, key: Path | None, *, approves: bool, as_json: bool) -> None:
-    from gridpact.community.actions.approvals import answer_request
+    from gridpact.community.actions.governance.approvals import answer_request
 
     summary = answer_request(folder, open_duty_key(folder, key), request, approves=approves)
     if as_json:

@@ -10,14 +10,14 @@ from pathlib import Path
 
 from gridpact.apps.cli.office.commands import ask, open_key, unlock_office_key
 from gridpact.apps.cli.output import progress_bar
-from gridpact.community.actions.anchoring import anchor_if_due, follow_ledger
 from gridpact.community.actions.backups.copier import follow_records
+from gridpact.community.actions.backups.office_key import NEXT, unseal_duty_key
 from gridpact.community.actions.backups.target_copier import follow_target
-from gridpact.community.actions.node_key import NodeKey
-from gridpact.community.actions.office_key import NEXT, unseal_duty_key
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.governance.anchoring import anchor_if_due, follow_ledger
 from gridpact.community.actions.succession.participant import follow_move
 from gridpact.community.actions.succession.switch import switch_chain
+from gridpact.community.actions.trading.node_key import NodeKey
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.backups.restore import MARK
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line, node_command
 from gridpact.community.settings import read_settings

@@ -10,7 +10,7 @@ from pathlib import Path
 import typer
 
 from gridpact.apps.cli.output import print_json
-from gridpact.community.actions import oversight
+from gridpact.community.actions.governance import oversight
 from gridpact.community.governance.notice_summaries import NoticeSummary
 from gridpact.community.governance.pending_readings import (
     PendingSpan,

@@ -36,7 +36,7 @@ def init(
 
     Example: `gridpact ledger parent init region --local-validators 4`
     """
-    from gridpact.community.actions.parent_chain import create_parent_chain
+    from gridpact.community.actions.governance.parent_chain import create_parent_chain
     from gridpact.community.trading.validators import Consortium, locate_local_validators
     from gridpact.ledger.app.genesis_files import genesis_hash
     from gridpact.node.candidacy import read_candidate
@@ -86,7 +86,7 @@ def request(
 
     Example: `gridpact ledger parent request sonnfeld --name sonnfeld -o sonnfeld.request`
     """
-    from gridpact.community.actions.anchoring import build_request
+    from gridpact.community.actions.governance.anchoring import build_request
     from gridpact.community.governance.child_requests import write_request
 
     change = build_request(folder, name, discards=discard_anchors, replaces_key=new_key)

@@ -123,7 +123,7 @@ def new(
     Example: `gridpact validator proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
     """
     from gridpact.apps.cli.office.market_options import parse_assignments
-    from gridpact.community.actions.voting import submit_proposal
+    from gridpact.community.actions.governance.voting import submit_proposal
     from gridpact.community.governance.child_requests import build_expulsion, read_request
     from gridpact.community.governance.drafts import ProposalDraft
     from gridpact.community.governance.oversight_drafts import OversightDraft
@@ -196,7 +196,7 @@ def approve(folder: Folder, number: Number, key: Key = None, as_json: Json = Fal
 
     Example: `gridpact validator proposal approve stadtwerk 1`
     """
-    from gridpact.community.actions.voting import cast_vote
+    from gridpact.community.actions.governance.voting import cast_vote
 
     with copy_afterwards(folder):
         summary = cast_vote(folder, open_duty_key(folder, key), number, approves=True)
@@ -209,7 +209,7 @@ def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = Fals
 
     Example: `gridpact validator proposal reject stadtwerk 1`
     """
-    from gridpact.community.actions.voting import cast_vote
+    from gridpact.community.actions.governance.voting import cast_vote
 
     with copy_afterwards(folder):
         summary = cast_vote(folder, open_duty_key(folder, key), number, approves=False)

@@ -17,7 +17,7 @@ from gridpact.apps.web.member.supply.reader import ContractReader
 from gridpact.apps.web.member.supply.signing import take_step
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.community.actions.signed_steps import open_signed_step, take_signed_step
+from gridpact.community.actions.contracts.signed_steps import open_signed_step, take_signed_step
 from gridpact.community.contracts.clauses import choose_clauses
 from gridpact.community.members.terms import ledger_point_id, point_id
 from gridpact.core.errors import InputError, Problem

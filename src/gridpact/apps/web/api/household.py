@@ -18,7 +18,7 @@ from gridpact.apps.web.data.forecast import ForecastHour, forecast
 from gridpact.apps.web.data.outlook import build_outlook
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part, Site
-from gridpact.community.actions.battery_reports import report_battery
+from gridpact.community.actions.trading.battery_reports import report_battery
 from gridpact.community.views.energy.types import Totals
 
 PATH = "/api/household"

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from secrets import token_urlsafe
 from threading import Event, Lock, Thread
 
-from gridpact.community.actions.office_key import check_key
-from gridpact.community.actions.running_key import SERVER, RunningKey
+from gridpact.community.actions.backups.office_key import check_key
+from gridpact.community.actions.backups.running_key import SERVER, RunningKey
 from gridpact.community.findings import Finding
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import Office

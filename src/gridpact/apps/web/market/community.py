@@ -14,7 +14,7 @@ from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_last_day
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.preferences import SavePreferences
+from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.backups.restore import read_restore
 from gridpact.community.members.preferences import read_preferences
 from gridpact.community.settings import Sender

@@ -16,7 +16,7 @@ from gridpact.apps.web.member.access import find_last_day, find_person, require_
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.execution import perform
-from gridpact.community.actions.member_devices import ReplaceInstructions
+from gridpact.community.actions.trading.member_devices import ReplaceInstructions
 from gridpact.community.member_types import Person
 from gridpact.community.members.keys import holds_own_key
 from gridpact.community.office import Office

@@ -15,7 +15,7 @@ from gridpact.apps.web.member.instruction_form import (
     read_changes,
 )
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.preferences import SavePreferences
+from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.members.battery_plans import shares_at_common_prices
 from gridpact.community.members.preferences import Automation, read_preferences
 from gridpact.core.errors import InputError

@@ -17,7 +17,7 @@ from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.payments import MarkDirectInvoice
+from gridpact.community.actions.payments.bank import MarkDirectInvoice
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.payments.direct import read_direct_items
 from gridpact.community.views.books import sales_letter

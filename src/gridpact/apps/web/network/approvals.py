@@ -13,8 +13,8 @@ from gridpact.apps.web.network.audit import AUDITORS
 from gridpact.apps.web.network.proposals import find_voter, open_duty_key, report_error
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
-from gridpact.community.actions import oversight
-from gridpact.community.actions.approvals import answer_request
+from gridpact.community.actions.governance import oversight
+from gridpact.community.actions.governance.approvals import answer_request
 from gridpact.community.governance.notice_summaries import summarize_notices
 from gridpact.community.governance.pending_readings import group_by_month, read_pending_days
 from gridpact.community.payments.approval_summaries import (

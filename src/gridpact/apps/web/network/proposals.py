@@ -17,7 +17,7 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import Form, build_form, get_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
-from gridpact.community.actions.voting import cast_vote, submit_proposal
+from gridpact.community.actions.governance.voting import cast_vote, submit_proposal
 from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
 from gridpact.community.governance.fee_checks import list_unagreed_fees
 from gridpact.community.governance.oversight_drafts import OversightDraft

@@ -13,8 +13,8 @@ from gridpact.apps.web.member.access import find_late_billed_day, require_person
 from gridpact.apps.web.office.members.labels import describe_value
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.change_requests import WithdrawChange
-from gridpact.community.actions.preferences import SavePreferences
+from gridpact.community.actions.members.change_requests import WithdrawChange
+from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.actions.types import Action
 from gridpact.community.members.applications import find_approved
 from gridpact.community.members.change_requests import list_own_requests

@@ -16,8 +16,8 @@ from gridpact.apps.web.office.members.labels import describe_value
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.self_service.details import PATH, try_action
-from gridpact.community.actions.change_requests import RequestChange
-from gridpact.community.actions.registration.admission import compose_mandate
+from gridpact.community.actions.members.change_requests import RequestChange
+from gridpact.community.actions.members.registration.admission import compose_mandate
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.members.change_requests import SENSITIVE_KINDS, Kind
 from gridpact.community.members.requested_values import KEYS, read_values

@@ -16,7 +16,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.setup.steps import STEPS
 from gridpact.apps.web.site import Part
-from gridpact.community.actions.office_copy import ChooseTarget, check_choice
+from gridpact.community.actions.backups.office_copy import ChooseTarget, check_choice
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.readings.gaps import days_with_readings

@@ -17,9 +17,9 @@ from gridpact.apps.web.forms import Form
 from gridpact.apps.web.office.settings.fields import Group, list_fields, read_values
 from gridpact.apps.web.office.settings.market_fields import read_terms, reject_terms
 from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, build_groups
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.founding import Founding, create_community, preview_terms
-from gridpact.community.actions.office_key import new_code
-from gridpact.community.actions.settings_file import edit_settings, parse_settings
+from gridpact.community.actions.settings.settings_file import edit_settings, parse_settings
 from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles, read_profile
 from gridpact.community.office import KEY
 from gridpact.community.settings import CONTRACTS, PROFILE_FILE, example

@@ -19,9 +19,9 @@ from gridpact.community.actions.backups.copier import rename_free_files
 from gridpact.community.actions.backups.extraction import write_files
 from gridpact.community.actions.backups.folders import check_copy
 from gridpact.community.actions.backups.generations import report_damage, unpack_first_good
+from gridpact.community.actions.backups.office_key import open_recovery_file
 from gridpact.community.actions.backups.records import is_kept
 from gridpact.community.actions.backups.target_copier import Basis, attach_target, update_target
-from gridpact.community.actions.office_key import open_recovery_file
 from gridpact.community.actions.requests import log_event
 from gridpact.community.backups.restore import MARK, confirm_restore, mark_as_backup, read_restore
 from gridpact.community.backups.targets.local_state import Choice

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from gridpact.community.actions.backups.copier import secure_records, update_copy
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.partner_generations import (
     FindReader,
     Generation,
@@ -24,7 +25,6 @@ from gridpact.community.actions.backups.takeover_keys import (
     require_key_file,
 )
 from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.requests import log_event
 from gridpact.community.backups.restore import MARK, confirm_restore, mark_as_backup
 from gridpact.community.billing.run_log import stop_runs

@@ -6,7 +6,7 @@ import json
 from contextlib import suppress
 from pathlib import Path
 
-from gridpact.community.actions.office_key import open_recovery_file
+from gridpact.community.actions.backups.office_key import open_recovery_file
 from gridpact.community.findings import build_stop
 from gridpact.community.office import KEY, LEDGER, OFFICE
 from gridpact.community.views.office_copy import open_store

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.monthly_run.steps import Report, hash_finding, take_steps
-from gridpact.community.actions.payments import check_unmatched_entries
+from gridpact.community.actions.payments.bank import check_unmatched_entries
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,

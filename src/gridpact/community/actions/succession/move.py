@@ -17,8 +17,8 @@ import msgspec
 from msgspec.structs import replace
 
 from gridpact.community.actions.founding import assign_validators
-from gridpact.community.actions.registration.editing import plan_refresh
-from gridpact.community.actions.registration.update import apply_update
+from gridpact.community.actions.members.registration.editing import plan_refresh
+from gridpact.community.actions.members.registration.update import apply_update
 from gridpact.community.actions.succession.parts import Parts, import_parts, read_parts, save_part
 from gridpact.community.actions.succession.plan import (
     Destination,

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from gridpact.community import clock
 from gridpact.community.actions.founding import Founding, build_genesis
-from gridpact.community.actions.registration.editing import plan_refresh
-from gridpact.community.actions.settings_file import (
+from gridpact.community.actions.members.registration.editing import plan_refresh
+from gridpact.community.actions.settings.settings_file import (
     edit_settings,
     parse_settings,
     read_settings_text,

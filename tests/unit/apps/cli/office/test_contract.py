@@ -11,7 +11,7 @@ from tests.support.community_folder import join, new_office
 from tests.support.contract_market import POINTS, TABLE
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.actions.settings_file import edit_settings, parse_settings
+from gridpact.community.actions.settings.settings_file import edit_settings, parse_settings
 from gridpact.community.office import Office
 from gridpact.community.settings import CONTRACTS, example
 from gridpact.core.errors import InputError

@@ -21,9 +21,9 @@ from tests.unit.apps.web.member.member_client import browse
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.duties import add_duties
-from gridpact.community.actions import anchoring
 from gridpact.community.actions.backups.records import is_record
-from gridpact.community.actions.settings_file import (
+from gridpact.community.actions.governance import anchoring
+from gridpact.community.actions.settings.settings_file import (
     SettingsText,
     check_settings,
     read_settings_text,

@@ -10,8 +10,8 @@ from tests.support.ended_days import end_period
 from tests.support.tariff_settings import edit_settings, time_table
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
-from tests.unit.community.actions.test_past_periods import february  # noqa: F401
-from tests.unit.community.actions.test_timeline import (
+from tests.unit.community.actions.corrections.test_past_periods import february  # noqa: F401
+from tests.unit.community.actions.corrections.test_timeline import (
     ADAS,
     BENS,
     NOVEMBER,

@@ -12,8 +12,8 @@ from tests.support.community_folder import KEY, TODAY, unlock
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.billing.design import DESIGN, LOGOS, read_design
 from gridpact.community.invoicing.logo import BYTES_MAX, convert_logo
 from gridpact.community.office import Office

@@ -20,7 +20,7 @@ from tests.support.community_folder import (
 )
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.billing.issue_log import DOCUMENTS, read_bills
 from gridpact.community.invoicing import Document
 from gridpact.community.office import Office

@@ -36,14 +36,14 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.backups.office_copy import ChooseTarget, ReleaseFiles
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.schedule import SCHEDULE
 from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run import steps
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles
-from gridpact.community.actions.office_key import new_code
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.requests import Request
 from gridpact.community.backups.restore import confirm_restore

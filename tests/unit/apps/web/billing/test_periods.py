@@ -12,8 +12,8 @@ from tests.support.community_folder import KEY, TODAY, day_file, set_email, take
 from tests.support.mail_server import MailServer
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
-from gridpact.community.actions.billing import ClosePeriod
-from gridpact.community.actions.issuance.cancellation import cancel
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.billing.design import Design, save_design
 from gridpact.community.billing.issue_log import DOCUMENTS, read_bills
 from gridpact.community.office import SETTINGS, Office

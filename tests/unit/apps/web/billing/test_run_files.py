@@ -27,11 +27,11 @@ from tests.unit.apps.web.billing.test_monthly_run import (
 from tests.unit.apps.web.office_client import clicking, press, words_of
 from tests.unit.community.payments.test_unexecuted import book_row
 
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
-from gridpact.community.actions.change_requests import RequestChange
-from gridpact.community.actions.manual_rows import AddManualRow
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
+from gridpact.community.actions.members.change_requests import RequestChange
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.payments import BookPayments, WithdrawBankFile
+from gridpact.community.actions.payments.bank import BookPayments, WithdrawBankFile
 from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.billing.run_log import read_runs
 from gridpact.community.members.directory import read_people

@@ -19,13 +19,13 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
+from gridpact.community.actions.backups.office_copy import ChooseTarget, ReleaseFiles
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.billing import CancelDocument, ClosePeriod
+from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.office_copy import ChooseTarget, ReleaseFiles
-from gridpact.community.actions.office_key import new_code
-from gridpact.community.actions.payments import RecordCashPayment
+from gridpact.community.actions.payments.bank import RecordCashPayment
 from gridpact.community.actions.requests import Request
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.database.connection import write_database

@@ -17,7 +17,7 @@ from xlsxwriter import Workbook
 
 from gridpact.apps.cli import app
 from gridpact.community.actions.backups.records import stamp_records
-from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.trial import assume_billed, compare_totals
 from gridpact.core.errors import InputError

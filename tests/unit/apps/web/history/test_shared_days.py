@@ -17,9 +17,9 @@ from tests.unit.apps.web.history.conftest import (
 )
 
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.bookings import book
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.billing.issuance.close import close, end_days
+from gridpact.community.actions.members.erasure import forget
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER
 from gridpact.community.views.energy import cache

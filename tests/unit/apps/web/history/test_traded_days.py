@@ -9,7 +9,7 @@ from tests.support.trading_community import day, run
 from tests.support.trading_invoices import list_documents, offer_premium, report, start, trade
 from tests.unit.apps.web.history.conftest import ALWAYS, check_slots
 
-from gridpact.community.actions.issuance.close import end_days
+from gridpact.community.actions.billing.issuance.close import end_days
 from gridpact.community.office import KEY, Office
 from gridpact.core.model import Bill, CreditNote
 from gridpact.core.units import NANO_PER_CENT

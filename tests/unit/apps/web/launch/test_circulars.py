@@ -11,9 +11,9 @@ from tests.unit.apps.web.members.conftest import list_invalid_fields, submit
 from tests.unit.apps.web.office_client import ended
 
 from gridpact.apps.web.office.launch import circulars as pages
-from gridpact.community.actions import circulars
-from gridpact.community.actions.erasure import forget
 from gridpact.community.actions.execution import perform
+from gridpact.community.actions.mail import circulars
+from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.backups.restore import mark_as_backup

@@ -11,7 +11,7 @@ from tests.unit.apps.web.office_client import clicking
 
 from gridpact.apps.web.duties import build_roster
 from gridpact.apps.web.rate_limit import FREE
-from gridpact.community.actions import office_key
+from gridpact.community.actions.backups import office_key
 from gridpact.community.office import KEY, Office
 from gridpact.community.trading import agents
 from gridpact.core.errors import StoreError
@@ -60,7 +60,7 @@ def test_the_offices_agents_go_on_with_the_new_key(tmp_path):
         roster = build_roster(client.app.state.site.folder.community)
         assert roster(Office.open(folder).view)
         client.post(PATH, data={"code": code, "passphrase": NEW, "passphrase_again": NEW})
-        target = "gridpact.community.actions.roster.open_author"
+        target = "gridpact.community.actions.trading.roster.open_author"
         with patch(target, wraps=agents.open_author) as open_author:
             assert roster(Office.open(folder).view)
     assert open_author.call_args.args[1].public == unlock(folder / KEY, NEW.encode()).public

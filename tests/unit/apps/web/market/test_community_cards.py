@@ -23,7 +23,7 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import clicking, press, words_of
 
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.office import Office
 from gridpact.community.views.energy.day_table import DayTable

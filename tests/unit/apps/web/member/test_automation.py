@@ -17,7 +17,7 @@ from tests.unit.apps.web.member.member_client import browse, read_form, switch_m
 from gridpact.apps.client.outlook import GridLimit, Outlook
 from gridpact.apps.meter.home_assistant import build_discovery
 from gridpact.apps.web.data.spare_power import forecast_spare_power
-from gridpact.community.actions.battery_reports import report_battery
+from gridpact.community.actions.trading.battery_reports import report_battery
 from gridpact.community.members.battery_reports import list_battery_reports
 from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.office import Office

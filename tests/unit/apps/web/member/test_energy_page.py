@@ -14,7 +14,7 @@ from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.data.device_store import DeviceReading
 from gridpact.apps.web.member.energy_chart import draw_day
-from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.energy.types import Slot, SlotQuality
 from gridpact.core.text.translation import Translator

@@ -19,9 +19,9 @@ from tests.unit.community.invoicing import test_switzerland as swiss
 
 from gridpact.apps.web.member import invoices
 from gridpact.apps.web.member.payment_state import describe_payment, sum_open_amounts
-from gridpact.community.actions.bookings import book
-from gridpact.community.actions.issuance.cancellation import cancel
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare

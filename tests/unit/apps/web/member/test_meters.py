@@ -22,10 +22,10 @@ from tests.support.community_folder import (
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
+from gridpact.community.actions.billing.issuance.close import close, end_days
 from gridpact.community.actions.execution import perform
-from gridpact.community.actions.issuance.close import close, end_days
-from gridpact.community.actions.members import EraseMember
-from gridpact.community.actions.meter_names import NameMeters
+from gridpact.community.actions.members.edits import EraseMember
+from gridpact.community.actions.members.meter_names import NameMeters
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.database.meter_names import read_meter_names

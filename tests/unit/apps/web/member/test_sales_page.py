@@ -10,7 +10,7 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.accounts import Role
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY
 from gridpact.community.payments.cash import record_cash_payment

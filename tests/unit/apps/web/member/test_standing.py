@@ -19,7 +19,7 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.accounts import Role
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.node.privacy.export import export_participant
 from gridpact.node.signer.keyfile import unlock

@@ -14,8 +14,8 @@ from tests.support.tariff_settings import edit_settings
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.office_client import clicking, words_of
 
-from gridpact.community.actions import contract_steps as actions
-from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.billing.issuance.close import close, end_days
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.contracts import notices
 from gridpact.community.contracts.listing import describe_contracts
 from gridpact.community.members.contract_parties import list_contracts

@@ -11,7 +11,7 @@ from tests.unit.apps.web.office_client import clicking, send_files, words_of
 from tests.unit.community.views.test_checks import write_statement
 
 from gridpact.apps.web.office.members import listing
-from gridpact.community.actions.bookings import book
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.keys import holds_own_key
 from gridpact.community.office import Office

@@ -15,7 +15,7 @@ from tests.unit.apps.web.office_client import clicking, ended, words_of
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.data.audits import AuditResult, AuditRunner
-from gridpact.community.actions.erasure import forget
+from gridpact.community.actions.members.erasure import forget
 from gridpact.node.verification.audit import audit_ledger
 
 

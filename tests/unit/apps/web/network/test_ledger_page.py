@@ -13,7 +13,7 @@ from gridpact.apps.web.data.validators import read_signers
 from gridpact.apps.web.network import page, topics
 from gridpact.apps.web.network.readings import read_reading_days
 from gridpact.apps.web.network.topics import Subject, read_topic
-from gridpact.community.actions.roster import office_agents
+from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER
 from gridpact.community.views.anchoring import AnchorStatus, Contact
 from gridpact.consensus.pbft.certificates import proof_bytes

@@ -20,8 +20,8 @@ from tests.support.tariff_settings import edit_settings
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.members.erasure import forget
 from gridpact.community.contracts.records import find_contract
 from gridpact.community.members.contract_parties import list_contracts
 from gridpact.community.office import KEY, SETTINGS, Office

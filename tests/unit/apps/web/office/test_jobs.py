@@ -19,7 +19,8 @@ from gridpact.apps.web import forms, passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import build_form
 from gridpact.apps.web.office import progress
-from gridpact.community.actions import billing, entries
+from gridpact.community.actions.billing import documents as billing
+from gridpact.community.actions.books import entries
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.requests import select_requests
 from gridpact.community.members.directory import read_people

@@ -10,7 +10,7 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact.apps.web.office import task_board
-from gridpact.community.actions.issuance.close import close
+from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.office import Office
 from gridpact.core.text.formatting import ENGLISH
 

@@ -18,8 +18,8 @@ from tests.unit.community.banking.test_sepa import checked
 from tests.unit.community.views.test_checks import load
 
 from gridpact.apps.web.office.payments import listing
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.close import end_days
+from gridpact.community.actions.billing.issuance.close import end_days
+from gridpact.community.actions.members.erasure import forget
 from gridpact.community.database.journal import Account
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import account_items, booked_until

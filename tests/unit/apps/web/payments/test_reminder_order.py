@@ -11,9 +11,9 @@ from tests.unit.apps.web.payments.test_payment_pages import PATH, REMINDERS, fin
 from tests.unit.community.views.test_checks import NEW_IBAN, load
 
 from gridpact.apps.web.office.payments.tasks import list_tasks
-from gridpact.community.actions.bookings import book
 from gridpact.community.actions.execution import perform
-from gridpact.community.actions.reminders import Remind
+from gridpact.community.actions.payments.bookings import book
+from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.actions.requests import Request
 from gridpact.community.office import Office
 from gridpact.community.views.snapshot import CommunitySource

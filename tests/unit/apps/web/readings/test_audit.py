@@ -30,7 +30,7 @@ from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.cash_audit import COMPARISON
 from gridpact.apps.web.data import uploads
-from gridpact.community.actions.imports.importer import import_of
+from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.billing.day_endings import plan_endings
 from gridpact.community.office import Office
 from gridpact.community.readings.formats import remember_formats

@@ -18,8 +18,8 @@ from tests.unit.apps.web.settings.test_backups import NIGHT, NO_COPY, PATH, list
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.target_form import ADDRESS, PASSWORD, USER, read_target
 from gridpact.community.actions.backups import target_copier
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.office_key import new_code
 from gridpact.community.backups.targets.local_state import (
     CHOICE,
     Choice,

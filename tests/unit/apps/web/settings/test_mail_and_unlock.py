@@ -10,7 +10,7 @@ from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact.apps.web.duties import build_roster
-from gridpact.community.actions.office_key import replace_key
+from gridpact.community.actions.backups.office_key import replace_key
 from gridpact.community.mail.password import read_mail_password
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.settings import Mail

@@ -7,8 +7,8 @@ from tests.unit.apps.web.readings.test_import import LATER_S, create_watcher
 
 from gridpact import Community
 from gridpact.apps.web.office.readings.watcher import FETCH_S
-from gridpact.community.actions.mailbox import PASSWORD_VARIABLE, FetchMail
-from gridpact.community.actions.office_key import replace_key
+from gridpact.community.actions.backups.office_key import replace_key
+from gridpact.community.actions.mail.mailbox import PASSWORD_VARIABLE, FetchMail
 from gridpact.community.office import KEY, Office
 from gridpact.node.signer.keyfile import unlock
 

@@ -16,8 +16,8 @@ from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.governance.test_fees import prepare as prepare_consortium
 
 from gridpact import Community
+from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.actions.founding import Founding, create_community
-from gridpact.community.actions.timeline import SetFirstDay
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
 from gridpact.community.ledger_days import settled_day, settled_grid_prices, settled_windows

@@ -28,12 +28,12 @@ from gridpact.apps.web.setup import restore_pages, restorer
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.community.actions.backups.archives import stream_archive
 from gridpact.community.actions.backups.folders import back_up
+from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import (
     attach_target,
     create_folders,
     update_target,
 )
-from gridpact.community.actions.office_key import new_code
 from gridpact.community.backups.restore import read_restore
 from gridpact.community.backups.targets.local_state import Choice, read_target_status
 from gridpact.community.backups.targets.types import Target

@@ -13,7 +13,7 @@ from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.office.settings.market_fields import DESIGNS
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.community.actions.office_key import decrypt_with_recovery_code
+from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code
 from gridpact.community.backups.targets.local_state import read_choice, read_target_status
 from gridpact.community.office import KEY, Office
 from gridpact.core.registry import MARKETS

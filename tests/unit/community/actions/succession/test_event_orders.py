@@ -13,7 +13,7 @@ from tests.support.searches import cases
 from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import JANUARY, trade
 
-from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.billing.issuance.close import close, end_days
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.ledger.kernel import Account

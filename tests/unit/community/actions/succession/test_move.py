@@ -15,8 +15,8 @@ from tests.unit.community.trading.test_validators import apply
 from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.backups.archives import check_backup
 from gridpact.community.actions.backups.folders import back_up
-from gridpact.community.actions.erasure import forget
-from gridpact.community.actions.issuance.close import close, end_days
+from gridpact.community.actions.billing.issuance.close import close, end_days
+from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.succession import move as steps
 from gridpact.community.actions.succession.parts import divide_entries
 from gridpact.community.members.directory import read_people

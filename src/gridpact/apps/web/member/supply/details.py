@@ -17,7 +17,7 @@ from gridpact.apps.web.member.supply.reader import PATH, ContractReader, Row
 from gridpact.apps.web.member.supply.signing import Action, find_obstacle, open_reader, submit
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.contracts.clauses import list_clauses
 from gridpact.community.contracts.notices import (
     can_mail,

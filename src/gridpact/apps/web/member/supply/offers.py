@@ -14,7 +14,7 @@ from gridpact.apps.web.member.supply.reader import ContractReader
 from gridpact.apps.web.member.supply.signing import find_obstacle, open_reader, submit
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions import contract_steps as actions
+from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.contracts.clauses import choose_clauses, list_clauses, suggest_notice_days
 from gridpact.community.mail.server import address_of
 from gridpact.community.member_types import Person

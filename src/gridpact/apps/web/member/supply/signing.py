@@ -13,7 +13,7 @@ from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.member.supply.reader import PATH, ContractReader
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.contracts import SignContractStep, SignedStep
+from gridpact.community.actions.contracts.signing import SignContractStep, SignedStep
 from gridpact.community.members.keys import is_key_suspended
 from gridpact.community.office import Office
 from gridpact.community.trading.agents import may_sign_for

@@ -14,7 +14,7 @@ from gridpact.apps.web.office.billing.amounts import build_rows
 from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.billing import CancelDocument
+from gridpact.community.actions.billing.documents import CancelDocument
 from gridpact.community.findings import list_stops
 from gridpact.core.errors import InputError
 

@@ -24,7 +24,7 @@ from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.billing import ClosePeriod
+from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.types import Plan
 from gridpact.community.billing.design import read_design, read_logo
 from gridpact.community.database.invoices import ClosedBill

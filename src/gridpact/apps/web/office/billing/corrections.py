@@ -17,10 +17,14 @@ from gridpact.apps.web.office.next_question import CORRECTIONS, lead_to_question
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.differences import AnswerDifferences, check_plan, hash_differences
-from gridpact.community.actions.manual_rows import AddManualRow, WithdrawManualRow
-from gridpact.community.actions.past_periods import CorrectPeriod
-from gridpact.community.actions.timeline import SetFirstDay
+from gridpact.community.actions.corrections.differences import (
+    AnswerDifferences,
+    check_plan,
+    hash_differences,
+)
+from gridpact.community.actions.corrections.manual_rows import AddManualRow, WithdrawManualRow
+from gridpact.community.actions.corrections.past_periods import CorrectPeriod
+from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.facts.differences import find_differences
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.modes.lookup import get_mode

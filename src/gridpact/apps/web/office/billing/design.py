@@ -15,7 +15,7 @@ from gridpact.apps.web.forms import Form, build_form
 from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.billing import SaveDesign
+from gridpact.community.actions.billing.documents import SaveDesign
 from gridpact.community.billing.design import Design, build_sample, read_design, read_logo
 from gridpact.community.billing.mail import compose_body
 from gridpact.community.invoicing import write_pdf

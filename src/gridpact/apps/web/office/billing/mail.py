@@ -15,7 +15,7 @@ from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.billing.periods import PATH, Period
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.billing import MarkDelivered, SendDocuments
+from gridpact.community.actions.billing.documents import MarkDelivered, SendDocuments
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.billing.mail import (
     SENT,

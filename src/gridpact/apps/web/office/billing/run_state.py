@@ -11,7 +11,7 @@ from gridpact.apps.web.office.billing.periods import Period
 from gridpact.apps.web.office.payments.files import BankFile, list_files
 from gridpact.apps.web.office.settings.backups.copy_state import is_on_time
 from gridpact.community.actions.backups.schedule import read_failure, read_last_backup
-from gridpact.community.actions.issuance.readiness import remember_draft
+from gridpact.community.actions.billing.issuance.readiness import remember_draft
 from gridpact.community.actions.monthly_run.approval import ApproveRun, Proposal
 from gridpact.community.actions.monthly_run.steps import read_step_findings
 from gridpact.community.actions.types import Plan, compute_digest

@@ -26,7 +26,7 @@ from gridpact.community.actions.monthly_run.approval import (
 )
 from gridpact.community.actions.monthly_run.request_notices import describe_requests
 from gridpact.community.actions.monthly_run.steps import read_step_findings
-from gridpact.community.actions.payments import BookPayments
+from gridpact.community.actions.payments.bank import BookPayments
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.billing.run_log import Run, read_runs

@@ -15,8 +15,8 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.contracts.listing import PATH, STATES, find_row, read_rows
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions import contract_steps as actions
-from gridpact.community.actions.contracts import SignContractStep
+from gridpact.community.actions.contracts import steps as actions
+from gridpact.community.actions.contracts.signing import SignContractStep
 from gridpact.community.contracts.clauses import suggest_notice_days
 from gridpact.community.contracts.listing import ContractRow, describe_pending, list_warnings
 from gridpact.community.contracts.notices import describe_step, list_steps

@@ -25,7 +25,7 @@ from gridpact.community.actions.backups.schedule import (
     read_last_backup,
     read_schedule,
 )
-from gridpact.community.actions.launch import SwitchLaunchReminder, record_address_test
+from gridpact.community.actions.settings.launch import SwitchLaunchReminder, record_address_test
 from gridpact.community.backups.targets.local_state import read_target_status
 from gridpact.community.views.launch import (
     AddressTest,

@@ -13,7 +13,12 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.launch.tasks import PATH
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.circulars import SUBJECT_MAX, TEXT_MAX, SendCircular, WriteCircular
+from gridpact.community.actions.mail.circulars import (
+    SUBJECT_MAX,
+    TEXT_MAX,
+    SendCircular,
+    WriteCircular,
+)
 from gridpact.community.member_types import Person
 from gridpact.community.members.circulars import Circular, find_circular, read_circulars
 from gridpact.community.views.mailings.letters import compose_circular, format_email, write_letters

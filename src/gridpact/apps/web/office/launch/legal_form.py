@@ -13,7 +13,7 @@ from gridpact.apps.web.office.launch.tasks import PATH
 from gridpact.apps.web.office.settings.community_fields import ADDRESS
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.launch import SaveLegalDetails
+from gridpact.community.actions.settings.launch import SaveLegalDetails
 from gridpact.community.views.launch import LegalDetails, read_legal_details
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

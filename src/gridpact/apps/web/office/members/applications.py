@@ -18,12 +18,12 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.members import (
+from gridpact.community.actions.members.edits import (
     ApproveApplication,
     RejectApplication,
     SwitchApplicationForm,
 )
-from gridpact.community.actions.registration.admission import (
+from gridpact.community.actions.members.registration.admission import (
     compose_mandate,
     propose_fields,
 )

@@ -17,7 +17,11 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.change_requests import ApproveChange, RejectChange, ReportChange
+from gridpact.community.actions.members.change_requests import (
+    ApproveChange,
+    RejectChange,
+    ReportChange,
+)
 from gridpact.community.members.change_requests import ChangeRequest, find_request
 from gridpact.community.members.fields import LABELS, Fields
 from gridpact.community.members.requested_values import KIND_LABELS, read_values, resolve_values

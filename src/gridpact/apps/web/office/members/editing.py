@@ -14,8 +14,8 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.members import EditMember, compute_version
-from gridpact.community.actions.registration.editing import end_membership
+from gridpact.community.actions.members.edits import EditMember, compute_version
+from gridpact.community.actions.members.registration.editing import end_membership
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.members.fields import format_member

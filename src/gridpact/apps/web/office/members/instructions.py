@@ -25,7 +25,7 @@ from gridpact.apps.web.member.limits import (
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.member_devices import ReplaceInstructions
+from gridpact.community.actions.trading.member_devices import ReplaceInstructions
 from gridpact.community.member_types import Person
 from gridpact.community.office import Office
 from gridpact.core.errors import InputError

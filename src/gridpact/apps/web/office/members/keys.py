@@ -15,7 +15,7 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.member_devices import (
+from gridpact.community.actions.trading.member_devices import (
     CompleteMemberKey,
     IssueMeterKey,
     ReplaceMemberKey,

@@ -16,7 +16,7 @@ from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.registration.editing import Edit, list_buses
+from gridpact.community.actions.members.registration.editing import Edit, list_buses
 from gridpact.community.actions.types import Action, ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.members.applications import Application

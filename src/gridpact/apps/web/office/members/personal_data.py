@@ -16,8 +16,8 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.erasure import Erasure
-from gridpact.community.actions.members import EraseMember
+from gridpact.community.actions.members.edits import EraseMember
+from gridpact.community.actions.members.erasure import Erasure
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.views.erasure import list_obstacles
 from gridpact.community.views.member_export import export_member

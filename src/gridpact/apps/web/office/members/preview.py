@@ -9,7 +9,7 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from gridpact.apps.web.office.members.labels import Value, describe_value
-from gridpact.community.actions.registration.update import Update
+from gridpact.community.actions.members.registration.update import Update
 from gridpact.community.member_types import Member, key_of
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import LABELS, Fields, format_details, format_point

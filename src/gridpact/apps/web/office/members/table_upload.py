@@ -20,7 +20,7 @@ from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.members import ImportMembers
+from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
 from gridpact.community.views.member_table import tabulate_members, write_csv, write_workbook

@@ -20,7 +20,7 @@ from gridpact.apps.web.office.payments.other_entries import read_cents, read_pas
 from gridpact.apps.web.office.payments.tasks import list_tasks
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.actions.payments import (
+from gridpact.community.actions.payments.bank import (
     ConfirmRefunds,
     RecordCashPayment,
     WriteOff,

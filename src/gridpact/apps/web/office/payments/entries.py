@@ -28,11 +28,11 @@ from gridpact.apps.web.office.payments.other_entries import (
 from gridpact.apps.web.office.payments.suggestions import search_items, suggest
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_finances
-from gridpact.community.actions.entries import CategorizeEntry, ReverseEntry
-from gridpact.community.actions.payments import (
+from gridpact.community.actions.books.entries import CategorizeEntry, ReverseEntry
+from gridpact.community.actions.payments.bank import (
     UndoBookings,
 )
-from gridpact.community.actions.returns import EnterReturnReason
+from gridpact.community.actions.payments.returns import EnterReturnReason
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -17,7 +17,7 @@ from gridpact.apps.web.office.run_link import locate_run
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.monthly_run.approval import hash_file_findings
-from gridpact.community.actions.payments import (
+from gridpact.community.actions.payments.bank import (
     CreateBankFiles,
     WithdrawBankFile,
     check_unmatched_entries,

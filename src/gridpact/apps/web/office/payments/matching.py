@@ -17,7 +17,7 @@ from gridpact.apps.web.office.payments.listing import build_listing, spell_amoun
 from gridpact.apps.web.office.payments.suggestions import suggest
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_finances
-from gridpact.community.actions.payments import (
+from gridpact.community.actions.payments.bank import (
     BookPayments,
 )
 from gridpact.core.errors import InputError, Problem

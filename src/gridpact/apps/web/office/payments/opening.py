@@ -12,8 +12,8 @@ from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.other_entries import AMOUNT_LIMIT, read_past_day
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.actions.account_balances import SetAccountBalances
-from gridpact.community.actions.opening_balances import SetOpeningBalances
+from gridpact.community.actions.books.account_balances import SetAccountBalances
+from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.views.books.labels import ACCOUNTS
 from gridpact.community.views.books.money_accounts import list_money_accounts
 from gridpact.core.errors import InputError

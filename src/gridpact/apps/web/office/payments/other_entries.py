@@ -12,7 +12,7 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.actions.entries import AddCashEntry
+from gridpact.community.actions.books.entries import AddCashEntry
 from gridpact.community.views.books.entries import Category, EntryRow
 from gridpact.community.views.books.records import charges_vat
 from gridpact.community.views.finances import Finances

@@ -20,7 +20,7 @@ from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, get_finances
-from gridpact.community.actions.reminders import (
+from gridpact.community.actions.payments.reminders import (
     REASONS,
     Remind,
     SendReminders,

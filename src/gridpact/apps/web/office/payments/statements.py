@@ -26,11 +26,11 @@ from gridpact.apps.web.office.payments.questions import (
 )
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.actions.bookings import BookingOutcome, Report
-from gridpact.community.actions.payments import (
+from gridpact.community.actions.payments.bank import (
     BookPayments,
     UndoImport,
 )
+from gridpact.community.actions.payments.bookings import BookingOutcome, Report
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.banking.readers.mapping import ASK, ColumnQuestionError
 from gridpact.community.findings import Level

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.office.payments.entry_rows import ListedEntry, describe_entry
 from gridpact.apps.web.office.payments.listing import spell_amount
-from gridpact.community.actions.bookings import list_questions
+from gridpact.community.actions.payments.bookings import list_questions
 from gridpact.community.members.directory import read_people
 from gridpact.community.payments.other_items import can_book_on_account, make_account_item
 from gridpact.core.text.translation import Message

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.office.payments.amount_links import PATH, locate_amount
 from gridpact.apps.web.office.run_link import locate_run
 from gridpact.apps.web.office.tasks import Task
-from gridpact.community.actions.reminders import describe_extent
+from gridpact.community.actions.payments.reminders import describe_extent
 from gridpact.community.billing.run_log import Run, read_runs
 from gridpact.community.payments.debit_history import UNKNOWN_REASON
 from gridpact.community.views.bank_files import check_files, list_missed_payments

@@ -13,7 +13,7 @@ from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_finances
-from gridpact.community.actions.unexecuted import MarkNotExecuted
+from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
 
 
 @get("/payments/items/{reference:str}/not-executed", sync_to_thread=True)

@@ -14,8 +14,8 @@ from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.readings.upload import list_ranges, summarize_totals
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.imports.gap_filling import GapFilling
-from gridpact.community.actions.readings import FillGaps
+from gridpact.community.actions.readings.imports.gap_filling import GapFilling
+from gridpact.community.actions.readings.meter_files import FillGaps
 from gridpact.community.actions.types import Plan
 from gridpact.community.views.completeness import assess_days
 from gridpact.core.errors import InputError, Problem

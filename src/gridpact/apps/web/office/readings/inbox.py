@@ -15,7 +15,11 @@ from gridpact.apps.web.office.payments.statements import STATEMENTS
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.readings import ForgetFormat, ProcessInbox, RejectInboxFile
+from gridpact.community.actions.readings.meter_files import (
+    ForgetFormat,
+    ProcessInbox,
+    RejectInboxFile,
+)
 from gridpact.community.readings.formats import list_format_files
 from gridpact.community.readings.inbox import INBOX, HeldFile, list_held
 from gridpact.core.errors import InputError, Problem

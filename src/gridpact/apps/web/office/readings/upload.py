@@ -29,9 +29,9 @@ from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.execution import apply_plan, require_confirmed_digest
-from gridpact.community.actions.imports.statements import Resemblance, classify_file
-from gridpact.community.actions.imports.types import Import
-from gridpact.community.actions.readings import ImportReadings
+from gridpact.community.actions.readings.imports.statements import Resemblance, classify_file
+from gridpact.community.actions.readings.imports.types import Import
+from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.actions.types import Plan, Progress
 from gridpact.community.readings.amounts import DayTotals, compare_meters, sum_ledger
 from gridpact.community.readings.gaps import spans_of

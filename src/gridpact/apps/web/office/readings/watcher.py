@@ -12,8 +12,8 @@ from litestar.concurrency import sync_to_thread
 
 from gridpact.community import clock
 from gridpact.community.actions.execution import perform
-from gridpact.community.actions.mailbox import FetchMail
-from gridpact.community.actions.readings import ProcessInbox
+from gridpact.community.actions.mail.mailbox import FetchMail
+from gridpact.community.actions.readings.meter_files import ProcessInbox
 from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.demo_guard import is_demo

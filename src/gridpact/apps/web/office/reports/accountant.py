@@ -16,8 +16,8 @@ from gridpact.apps.web.office.reports.adviser_form import apply_form, fill_form
 from gridpact.apps.web.office.reports.year import read_year, render_report
 from gridpact.apps.web.rendering import download, redirect
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.actions.account_tables import SaveAccountTable
 from gridpact.community.actions.backups.copier import secure_export
+from gridpact.community.actions.books.account_tables import SaveAccountTable
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.views.books.accountant.export import export_bookings
 from gridpact.community.views.books.accountant.table import CHARTS, read_chart, read_table_text

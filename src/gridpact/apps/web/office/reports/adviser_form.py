@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.forms import Form
-from gridpact.community.actions.settings_file import edit_settings
+from gridpact.community.actions.settings.settings_file import edit_settings
 from gridpact.community.views.books.accountant.table import DatevTable, parse_table
 from gridpact.community.views.books.accountant.tax_cases import NO_DEDUCTION, REVERSE_CHARGE
 from gridpact.core.text.translation import Message

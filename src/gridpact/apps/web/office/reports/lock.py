@@ -10,7 +10,7 @@ from litestar.params import FromPath
 from gridpact.apps.web.actions import start
 from gridpact.apps.web.confirmation import ask_about_warnings
 from gridpact.apps.web.request_context import WebRequest
-from gridpact.community.actions.past_periods import LockYear
+from gridpact.community.actions.corrections.past_periods import LockYear
 
 
 @post("/reports/{year:int}/lock", sync_to_thread=True)

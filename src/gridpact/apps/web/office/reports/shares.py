@@ -15,7 +15,7 @@ from gridpact.apps.web.office.payments.other_entries import read_past_day
 from gridpact.apps.web.office.reports.year import read_year, render_report
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
-from gridpact.community.actions.shares import SetShares
+from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.database.shares import ShareKind
 from gridpact.community.member_types import Holding
 from gridpact.community.members.directory import read_people

@@ -12,9 +12,9 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.editing import PATH, VERSION
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.allowances import ChangeAllowances
-from gridpact.community.actions.settings_file import CONFLICT
-from gridpact.community.actions.terms import needs_approval
+from gridpact.community.actions.settings.settings_file import CONFLICT
+from gridpact.community.actions.trading.allowances import ChangeAllowances
+from gridpact.community.actions.trading.terms import needs_approval
 from gridpact.community.governance.allowance_terms import (
     describe_allowance_terms,
     format_allowance_terms,

@@ -24,8 +24,8 @@ from gridpact.apps.web.office.settings.fields import (
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.words import language_for
-from gridpact.community.actions.settings import SaveSettings
-from gridpact.community.actions.settings_file import (
+from gridpact.community.actions.settings.edits import SaveSettings
+from gridpact.community.actions.settings.settings_file import (
     Changes,
     SettingsText,
     check_settings,

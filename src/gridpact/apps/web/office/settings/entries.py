@@ -36,7 +36,7 @@ from gridpact.apps.web.office.settings.fields import (
 )
 from gridpact.apps.web.office.settings.steps import format_value, list_step_rows
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.settings_file import Changes
+from gridpact.community.actions.settings.settings_file import Changes
 from gridpact.community.invoicing.tax_profile import TaxProfile
 from gridpact.community.office import Office
 from gridpact.community.settings import SHARING

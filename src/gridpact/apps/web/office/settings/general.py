@@ -32,7 +32,7 @@ from gridpact.apps.web.office.settings.market_fields import (
 )
 from gridpact.apps.web.office.settings.steps import list_step_rows
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.settings_file import read_settings_text
+from gridpact.community.actions.settings.settings_file import read_settings_text
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, SHARING

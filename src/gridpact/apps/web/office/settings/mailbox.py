@@ -21,7 +21,7 @@ from gridpact.apps.web.office.settings.editing import (
 )
 from gridpact.apps.web.office.settings.fields import Field, Group, Timeline, read_changes
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.mailbox import FetchMail
+from gridpact.community.actions.mail.mailbox import FetchMail
 from gridpact.community.demo_guard import require_real
 from gridpact.community.mail.mailbox.state import check_mailbox, describe_ignored, read_state
 from gridpact.community.mail.password import has_mail_password

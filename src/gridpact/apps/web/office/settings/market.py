@@ -25,8 +25,8 @@ from gridpact.apps.web.office.settings.market_fields import (
 from gridpact.apps.web.office.settings.steps import StepRow, format_value
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.settings_file import CONFLICT
-from gridpact.community.actions.terms import ChangeTerms, needs_approval
+from gridpact.community.actions.settings.settings_file import CONFLICT
+from gridpact.community.actions.trading.terms import ChangeTerms, needs_approval
 from gridpact.community.actions.types import ActionOutcome, Plan
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.modes.lookup import get_mode

@@ -12,7 +12,7 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.settings.editing import PATH, render_tab
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.news import DeleteNews, SaveNews
+from gridpact.community.actions.mail.news import DeleteNews, SaveNews
 from gridpact.community.views.news import TEXT_MAX, list_news
 from gridpact.core.errors import InputError
 

@@ -16,8 +16,8 @@ from gridpact.apps.web.passwords import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import SESSION, RequestContext, WebRequest, get_context
+from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.actions.backups.records import RECOVERY
-from gridpact.community.actions.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.folder_lock import lock_folder
 from gridpact.community.office import KEY
 from gridpact.core.errors import GridpactError, InputError

@@ -14,7 +14,7 @@ from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.actions.office_key import unseal_duty_key
+from gridpact.community.actions.backups.office_key import unseal_duty_key
 from gridpact.community.office import KEY
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message

@@ -16,15 +16,15 @@ from gridpact.apps.web.office.settings.backups.page import BACKUPS, get_real_fol
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.backups.copier import rename_free_files
-from gridpact.community.actions.backups.records import is_database
-from gridpact.community.actions.backups.repair import repair_files
-from gridpact.community.actions.backups.target_copier import update_target
-from gridpact.community.actions.office_copy import (
+from gridpact.community.actions.backups.office_copy import (
     ChooseTarget,
     ReleaseFiles,
     ReplaceCopy,
     require_working,
 )
+from gridpact.community.actions.backups.records import is_database
+from gridpact.community.actions.backups.repair import repair_files
+from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.types import ActionOutcome, Progress
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.findings import Finding, build_stop

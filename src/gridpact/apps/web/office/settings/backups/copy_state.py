@@ -7,7 +7,7 @@ from datetime import datetime, tzinfo
 from pathlib import Path
 from typing import NamedTuple
 
-from gridpact.community.actions.office_copy import check_release, hash_files
+from gridpact.community.actions.backups.office_copy import check_release, hash_files
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.backups.restore import read_restore
 from gridpact.community.backups.targets.local_state import read_failure

@@ -20,7 +20,7 @@ from gridpact.apps.web.target_form import show_target
 from gridpact.community.actions.backups import schedule as schedules
 from gridpact.community.actions.backups.folders import list_backups
 from gridpact.community.actions.backups.schedule import Schedule
-from gridpact.community.actions.settings import ReviewRestore
+from gridpact.community.actions.settings.edits import ReviewRestore
 from gridpact.community.backups.restore import ENDED_ACCESS, LOST_DECISIONS, read_restore
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.demo_guard import require_real

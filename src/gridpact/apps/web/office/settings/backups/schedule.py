@@ -26,7 +26,7 @@ from gridpact.community.actions.backups import schedule as schedules
 from gridpact.community.actions.backups.before_update import expire_update_backup
 from gridpact.community.actions.backups.schedule import Schedule
 from gridpact.community.actions.backups.target_copier import follow_target
-from gridpact.community.actions.battery_reports import delete_old_reports
+from gridpact.community.actions.trading.battery_reports import delete_old_reports
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings

@@ -1,0 +1,1 @@
+"""Actions that issue, cancel and deliver a period's documents."""

@@ -1,0 +1,1 @@
+"""Actions on the accounts and entries of the books."""

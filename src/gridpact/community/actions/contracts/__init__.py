@@ -1,0 +1,1 @@
+"""Actions on supply contracts between members."""

@@ -1,0 +1,1 @@
+"""Actions of validators and voters, and the anchoring on a parent chain."""

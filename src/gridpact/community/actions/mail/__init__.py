@@ -1,0 +1,1 @@
+"""Actions that write to all members, or fetch files from the mailbox."""

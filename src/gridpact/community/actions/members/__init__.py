@@ -1,0 +1,1 @@
+"""Actions on members, their details and their erasure."""

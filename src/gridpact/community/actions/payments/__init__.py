@@ -1,0 +1,1 @@
+"""Actions on members' accounts, bank files and reminders."""

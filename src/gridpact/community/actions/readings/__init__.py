@@ -1,0 +1,1 @@
+"""Actions on meter readings, and on the messages of the grid operator."""

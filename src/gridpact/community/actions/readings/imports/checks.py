@@ -1,0 +1,93 @@
+"""The findings on an import, which commands and pages show and for which the inbox holds a file."""
+
+from __future__ import annotations
+
+from gridpact.community.actions.billing.changed_amounts import note_further_corrections
+from gridpact.community.actions.readings.imports.importer import differences_file
+from gridpact.community.actions.readings.imports.types import Import
+from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.office import MARKET, Office, command_line
+from gridpact.community.readings.settlement import awaits_files
+from gridpact.community.trading.unconfirmed_days import note_new_readings
+from gridpact.core.text.translation import Message
+from gridpact.ledger.days.derived_readings import waits_for_files
+from gridpact.ledger.days.trading import day_prices_key
+
+
+def check_import(office: Office, plan: Import) -> list[Finding]:
+    """Return the findings on a planned import."""
+    # A new file that replaces readings is an ordinary correction, which must not stop `--strict`.
+    replacement_level = Level.CONFIRM if plan.repeats else Level.NOTE
+    return [
+        *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
+        *plan.shapes,
+        *plan.unbilled.findings,
+        *list_findings("other_community", Level.CONFIRM, plan.foreign),
+        *list_findings("readings_replaced", replacement_level, plan.replacements),
+        *list_findings("repeated_file", Level.WARNING, plan.repeats),
+        *list_findings("format_not_confirmed", Level.NOTE, [_describe_withheld_format(plan)]),
+        *list_findings("doubtful_readings", Level.WARNING, plan.doubts),
+        *list_findings("unknown_age", Level.WARNING, plan.unknown_age),
+        *list_findings("allocation_unbalanced", Level.WARNING, plan.imbalance),
+        *list_findings("gross_values", Level.WARNING, plan.gross_values),
+        *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
+        *list_findings("marked_values", Level.WARNING, plan.quality),
+        *list_findings("allocation_differs", Level.WARNING, [_describe_differences(office, plan)]),
+        *list_findings("after_deadline", Level.NOTE, [_describe_late_days(office, plan)]),
+        *list_findings("correction", Level.NOTE, (item.describe() for item in plan.changes)),
+        *note_further_corrections(office, plan.tasks),
+        *list_findings("estimated_days", Level.NOTE, plan.estimates),
+        *list_findings("waiting_days", Level.NOTE, plan.waits),
+        *note_new_readings(office, plan.days),
+    ]
+
+
+def _describe_withheld_format(plan: Import) -> Message | None:
+    if not plan.withholds_format:
+        return None
+    return Message("The file's format is not remembered, because its readings look wrong.")
+
+
+def _describe_late_days(office: Office, plan: Import) -> Message | None:
+    """Point out a fixed `wait`, if the market estimated days before their first file."""
+    read = set(office.entries.list_days("energy"))
+    late = [
+        day
+        for day in plan.days
+        if day not in read
+        and day_prices_key(MARKET, day.isoformat()) in office.entries
+        and awaits_files(office, day)
+    ]
+    if not late or waits_for_files(office.terms.terms[-1]):
+        return None
+    return Message(
+        "The market has already estimated {count} of these days. The readings correct the bills. "
+        "{remedy}",
+        count=len(late),
+        remedy=Message(
+            "To let later days wait for their files, run `{command}`.",
+            command=command_line("terms", office.folder, "wait=files"),
+        ).in_browser(Message("To let later days wait, set the market's waiting time to “files”.")),
+    )
+
+
+def _describe_differences(office: Office, plan: Import) -> Message | None:
+    if not plan.differences:
+        return None
+    return Message(
+        "the grid operator's allocation is billed; the {key} key would allocate {count} reading "
+        "differently, see {file}",
+        "the grid operator's allocation is billed; the {key} key would allocate {count} readings "
+        "differently, see {file}",
+        count=len(plan.differences),
+        key=office.sharing_key,
+        file=str(differences_file(office, plan)),
+    ).in_browser(
+        Message(
+            "The grid operator's allocation is billed. The community's key would allocate {count} "
+            "reading differently.",
+            "The grid operator's allocation is billed. The community's key would allocate {count} "
+            "readings differently.",
+            count=len(plan.differences),
+        )
+    )

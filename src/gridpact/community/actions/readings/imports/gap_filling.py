@@ -1,0 +1,64 @@
+"""Estimates for missing days without an import."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.actions.billing.changed_amounts import Correction, corrections
+from gridpact.community.actions.readings.imports.late_readings import has_ended
+from gridpact.community.billing.issue_log import require_issued
+from gridpact.community.ledger_days import unsettled_days
+from gridpact.community.members.directory import read_people
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
+from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.settlement import awaits_files, plan_settlement
+from gridpact.community.readings.updates import plan_reports
+from gridpact.community.views.completeness import find_first_day
+from gridpact.energy.tables.calendar import days_between
+
+if TYPE_CHECKING:
+    from gridpact.community.office import Office, Task
+
+
+class GapFilling(NamedTuple):
+    """Estimates of missing readings, with the days that they complete and the bills that change."""
+
+    totals: DayTotals
+    settled: list[date]
+    """Days that become complete."""
+    waiting: dict[date, list[str]]
+    """Names of members whose readings cannot be estimated, by day."""
+    changes: list[Correction]
+    tasks: list[Task]
+
+
+def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFilling:
+    """Plan estimates from the week or the day before, for meters without readings on these days."""
+    require_issued(office)
+    people = read_people(office.folder)
+    backlog = get_mode(office).plan_backlog(people)
+    days = {
+        day
+        for day in days_between(max(find_first_day(office) or date.max, first_day), last_day)
+        if awaits_files(office, day) and not has_ended(office, day)
+    }
+    start = min((min(by_day) for by_day in sum_ledger(office).values()), default=date.max)
+    filled = {}
+    if start <= last_day:
+        filled = with_estimates(office, people, {}, days_between(start, last_day))
+    energies = {key: energy for key, energy in filled.items() if key[1] in days}
+    incomplete = plan_settlement(office, people, days, {}).waiting.keys() | (
+        days & unsettled_days(office)
+    )
+    settlements = plan_settlement(office, people, {*incomplete, *backlog.days}, energies)
+    tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
+    tasks += get_mode(office).plan_day_billing(tasks) if tasks else []
+    return GapFilling(
+        sum_updates(office, energies),
+        sorted(incomplete - settlements.waiting.keys()),
+        settlements.waiting,
+        list(corrections(office, people, tasks)),
+        tasks,
+    )

@@ -1,0 +1,393 @@
+"""Import meter files: find readings that are new or differ, and the days to settle with them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import date
+from functools import partial
+from typing import TYPE_CHECKING
+
+from gridpact.community.actions.billing.changed_amounts import corrections
+from gridpact.community.actions.readings.imports.late_readings import (
+    has_ended,
+    remove_late_readings,
+)
+from gridpact.community.actions.readings.imports.summary import (
+    describe_files,
+    describe_invoiced_imbalance,
+    find_estimated_days,
+    find_gaps,
+    replaces_readings,
+    sum_new_wh,
+)
+from gridpact.community.actions.readings.imports.types import Import
+from gridpact.community.actions.readings.imports.unbilled import Unbilled, examine_unbilled
+from gridpact.community.billing.issue_log import require_issued
+from gridpact.community.csv_files import csv_bytes
+from gridpact.community.findings import build_stop
+from gridpact.community.ledger_days import unsettled_days
+from gridpact.community.members.contract_parties import restrict_to_contracts
+from gridpact.community.members.directory import read_people
+from gridpact.community.modes.lookup import get_mode
+from gridpact.community.readings.amounts import (
+    Comparison,
+    compare_amounts,
+    sum_ledger,
+    sum_updates,
+)
+from gridpact.community.readings.backlog import Backlog
+from gridpact.community.readings.deliveries import (
+    archive_cancellation,
+    archive_messages,
+    describe_other_communities,
+    has_partial_days,
+    list_archived,
+    list_cancellation_files,
+    list_community_ids,
+    list_whole_days,
+    read_own_ids,
+)
+from gridpact.community.readings.directions import describe_unseen_directions
+from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.formats import load_formats, remember_formats
+from gridpact.community.readings.gaps import (
+    days_with_readings,
+    silent_days,
+)
+from gridpact.community.readings.gross_values import Overlaps, find_overlaps
+from gridpact.community.readings.import_log import hash_file, record_imported
+from gridpact.community.readings.intervals import AlignedReadings, align_intervals
+from gridpact.community.readings.meter_files import read_member_readings
+from gridpact.community.readings.operator_points import (
+    contradictions,
+    keep_points,
+    points_of,
+)
+from gridpact.community.readings.operator_report import Difference
+from gridpact.community.readings.quality import Marks, find_marks
+from gridpact.community.readings.settlement import plan_settlement
+from gridpact.community.readings.shapes import check_shapes
+from gridpact.community.readings.skipped_days import describe_skipped_days
+from gridpact.community.readings.updates import find_updates, plan_reports
+from gridpact.community.readings.versions import (
+    describe_repeated_tables,
+    describe_replacements,
+    describe_unknown_age,
+)
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.core.text.translation import Message, Plain
+from gridpact.energy.metering.folders import describe_skipped, expand_folders
+from gridpact.energy.metering.messages.content import Cause, Content
+from gridpact.energy.metering.messages.files import is_message_file, read_contents
+from gridpact.energy.metering.types import ReadOptions
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.community.member_types import Member, Person
+    from gridpact.community.office import Office
+    from gridpact.community.readings.series import Readings
+    from gridpact.energy.metering.profile import FormatProfile
+    from gridpact.ledger.days.types import MarkedEnergy
+
+    _Energies = dict[tuple[str, date], MarkedEnergy]
+
+_NAMES_MAX = 5
+"""Number of files that an error lists in full."""
+
+
+def import_of(
+    office: Office,
+    files: Sequence[Path],
+    form: Mapping[str, str],
+    *,
+    estimates: bool,
+    mapped: Sequence[FormatProfile] = (),
+    parsed: Mapping[Path, Content] | None = None,
+) -> Import:
+    """Read meter files and plan the ledger transactions for them.
+
+    Args:
+        files: meter files, or folders that contain them.
+        form: keys of [profiles] for format details that cannot be detected.
+        estimates: whether to fill gaps and members' missing days from the previous week.
+        mapped: profiles that the user has just defined; they precede the stored ones.
+        parsed: the content of messages that the caller has already read.
+
+    Raises:
+        InputError: a file cannot be read, or no series belongs to a member.
+    """
+    require_issued(office)
+    cancellations = list_cancellation_files(files)
+    skipped_files, files = describe_skipped(files), expand_folders(files)
+    people = read_people(office.folder)
+    backlog = get_mode(office).plan_backlog(people)
+    digests = [hash_file(path) for path in files if path.is_file()]
+    contents = _read_messages(files, parsed or {})
+    cancellations += [path for path, content in contents.items() if content.cancellations]
+    plan = _create_empty_plan(examine_unbilled(office, contents))._replace(
+        doubts=[*skipped_files], digests=digests, cancellations=cancellations
+    )
+    files = [path for path in files if path not in contents or contents[path].curves]
+    if not files:
+        _require_usable_messages(contents, plan.unbilled)
+        return plan
+    options = ReadOptions(
+        office.settings.time_zone,
+        form,
+        [*mapped, *load_formats(office.folder).values()],
+        fill_whole_days=False,
+        list_earlier=partial(list_archived, office.folder),
+        communities=read_own_ids(office),
+        parsed={path: content.curves for path, content in contents.items()},
+    )
+    members = [item.member for item in people]
+    readings, formats, notes, skipped, absent = read_member_readings(files, members, options)
+    unseen = describe_unseen_directions(office, people, absent)
+    plan = plan._replace(
+        # Only chosen and detected profiles are remembered.
+        formats=[replace(f, basis="chosen") if f.profile in mapped else f for f in formats],
+        about_files=[*notes],
+        doubts=[*backlog.warnings, *skipped_files, *skipped, *unseen],
+    )
+    planner = _Planner(office, people, members, readings, estimates)
+    plan = planner.check_files(plan)
+    plan, aligned = planner.select_updates(plan)
+    plan = planner.compare_with_ledger(plan, aligned.imported, files, options)
+    return planner.plan_tasks(plan, aligned, backlog)
+
+
+def _read_messages(files: Sequence[Path], parsed: Mapping[Path, Content]) -> dict[Path, Content]:
+    known = {path: parsed[path] for path in files if path in parsed}
+    return known | read_contents(p for p in files if p not in known and is_message_file(p))
+
+
+@dataclass(frozen=True, slots=True)
+class _Planner:
+    """The steps from the files' readings to transactions. Each fills in its part of the plan."""
+
+    office: Office
+    people: list[Person]
+    members: list[Member]
+    readings: Readings
+    estimates: bool
+
+    def check_files(self, plan: Import) -> Import:
+        """Add the findings that need no stored readings."""
+        readings = self.readings
+        plan = plan._replace(
+            span=(readings.days[0], readings.days[-1]),
+            foreign=list(describe_other_communities(self.office, list_community_ids(plan.formats))),
+            awaits_rest=has_partial_days(readings, self.members, plan.formats),
+        )
+        if not self.estimates:
+            gaps = find_gaps(self.people, readings, self.office.settings.bills_day)
+            plan = plan._replace(gaps=gaps)
+        is_partial = any(file_format.delivery for file_format in plan.formats)
+        # A message has the registers at the grid connection, and no columns that could be renamed.
+        if not is_partial:
+            plan = plan._replace(overlaps=find_overlaps(self.office.folder, readings, self.people))
+        if not readings.stated:
+            return plan
+        reported = points_of(readings)
+        return plan._replace(
+            doubts=[*plan.doubts, *contradictions(reported, self.members, is_partial=is_partial)],
+            differences=self._compare_allocation(is_partial=is_partial),
+            operator_points=None if is_partial else reported,
+        )
+
+    def _compare_allocation(self, *, is_partial: bool) -> list[Difference]:
+        # The operator applies the key within each community id, and the table has no such groups.
+        if len(self.office.settings.eda.community_ids) > 1:
+            return []
+        compare = partial(get_mode(self.office).compare_allocation, self.readings, self.members)
+        if not is_partial:
+            return compare()
+        # A key's allocation depends on all metering points, and messages may have only some.
+        whole = set(map(str, list_whole_days(self.readings, self.members)))
+        return [item for item in compare() if item.start[:10] in whole] if whole else []
+
+    def select_updates(self, plan: Import) -> tuple[Import, AlignedReadings]:
+        """Find the new or changed readings of open days, with one interval for each day."""
+        office = self.office
+        found, ignored = find_updates(office, self.people, self.readings, estimates=self.estimates)
+        energies, late = remove_late_readings(office, found)
+        aligned = align_intervals(office, self.people, energies, unsettled_days(office))
+        days = {day for _, day in aligned.imported}
+        warnings = [*plan.doubts, *late]
+        notes = [
+            *plan.about_files,
+            *describe_skipped_days(office, self.people, self.readings, days),
+            *describe_files(office, self.readings, plan.formats, len(plan.cancellations)),
+        ]
+        if aligned.days:
+            # If other members' stored readings lose detail, the inbox leaves the file to a person.
+            (warnings if aligned.stored else notes).append(aligned.describe())
+        return plan._replace(ignored=ignored, doubts=warnings, about_files=notes), aligned
+
+    def compare_with_ledger(
+        self, plan: Import, energies: _Energies, files: Sequence[Path], options: ReadOptions
+    ) -> Import:
+        """Add the signs that readings are implausible, or older than the stored ones."""
+        office = self.office
+        updates = sum_updates(office, energies)
+        history = sum_ledger(office, near=updates)
+        # Messages state when they were created, so only a table can be older without showing it.
+        has_tables = not all(file_format.delivery for file_format in plan.formats)
+        replacements = describe_replacements(office, self.people, energies) if has_tables else ()
+        return plan._replace(
+            comparison=compare_amounts(self.members, updates, history),
+            shapes=check_shapes(self.members, updates, history),
+            unknown_age=list(describe_unknown_age(office, self.members, plan.formats, energies)),
+            replacements=list(replacements),
+            repeats=list(describe_repeated_tables(office, self.people, files, options, energies)),
+        )
+
+    def plan_tasks(self, plan: Import, aligned: AlignedReadings, backlog: Backlog) -> Import:
+        """Add the transactions that report and settle the days, and their effects."""
+        office = self.office
+        people = self.people
+        mode = get_mode(office)
+        bills_day = office.settings.bills_day
+        energies = aligned.imported | aligned.stored
+        silent = silent_days(office, people, {day for _, day in energies})
+        if self.estimates:
+            energies = self._add_estimates(energies)
+        changed = {day for _, day in energies}
+        # An interrupted import may have left readings that no settlement has followed.
+        due = {*changed, *silent, *unsettled_days(office), *backlog.days}
+        settlements = plan_settlement(office, people, due, energies)
+        tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
+        tasks += mode.plan_day_billing(tasks)
+        warnings = [*plan.doubts]
+        if self.readings.stated:
+            billed = list(filter(bills_day, changed))
+            warnings += mode.describe_unbilled_energy(people, billed, tasks)
+        new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
+        taken_wh, fed_in_wh = sum_new_wh(office, new)
+        return plan._replace(
+            days=sorted(changed.difference(silent)),
+            taken_wh=taken_wh,
+            fed_in_wh=fed_in_wh,
+            settled=sorted(changed.difference(settlements.waiting)),
+            waiting={day: names for day, names in settlements.waiting.items() if bills_day(day)},
+            silent=silent,
+            estimated=find_estimated_days(office, people, energies),
+            marks=find_marks(office, people, list(filter(bills_day, self.readings.days)), energies),
+            doubts=warnings,
+            tasks=tasks,
+            changes=list(corrections(office, people, tasks)),
+            totals=sum_updates(office, new),
+            replaces=replaces_readings(office, energies),
+            imbalance=describe_invoiced_imbalance(office, people, energies),
+        )
+
+    def _add_estimates(self, energies: _Energies) -> _Energies:
+        office = self.office
+        span = days_with_readings(office, {day for _, day in energies})
+        if not span:
+            return energies
+        filled = with_estimates(office, restrict_to_contracts(office, self.people), energies, span)
+        wanted = {d for d in span if office.settings.bills_day(d) or d in self.readings.days}
+        return {
+            key: item
+            for key, item in filled.items()
+            if key[1] in wanted and not has_ended(office, key[1])
+        }
+
+
+def _require_usable_messages(contents: Mapping[Path, Content], unbilled: Unbilled) -> None:
+    """Reject files without readings, unless they are messages to record or to set aside."""
+    problems = [
+        Problem(path.name, text)
+        for path, content in contents.items()
+        for text in content.list_texts(Cause.UNKNOWN, Cause.TEST, Cause.CANCELLATION)
+    ]
+    if not contents or (problems and not unbilled.totals):
+        raise InputError(
+            problems or [Problem(Message("files"), Message("no meter file was given"))]
+        )
+
+
+def _create_empty_plan(unbilled: Unbilled) -> Import:
+    return Import(
+        days=[],
+        taken_wh=0,
+        fed_in_wh=0,
+        settled=[],
+        waiting={},
+        silent=[],
+        estimated={},
+        marks=Marks({}, {}),
+        ignored={},
+        about_files=[],
+        gaps={},
+        doubts=[],
+        foreign=[],
+        overlaps=Overlaps(),
+        differences=[],
+        tasks=[],
+        operator_points=None,
+        changes=[],
+        comparison=Comparison([], [], None),
+        shapes=[],
+        totals={},
+        replaces=False,
+        awaits_rest=False,
+        unknown_age=[],
+        replacements=[],
+        repeats=[],
+        imbalance=[],
+        span=None,
+        formats=[],
+        digests=[],
+        cancellations=[],
+        unbilled=unbilled,
+    )
+
+
+def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
+    """Reject readings that are dated after today.
+
+    Raises:
+        InputError: the import contains a future day.
+    """
+    if not plan.days or plan.days[-1] <= today:
+        return
+    day, names = Plain(plan.days[-1]), [path.name for path in files]
+    if len(names) == 1:
+        text = Message(
+            "has readings of {day}, which is in the future; check the year in the files", day=day
+        )
+    else:
+        text = Message(
+            "one of these files has readings of {day}, which is in the future; check their years",
+            day=day,
+        )
+    where = ", ".join(names if len(names) <= _NAMES_MAX else [names[0], "…", names[-1]])
+    raise build_stop("readings_in_future", [Problem(where, text)])
+
+
+def differences_file(office: Office, plan: Import) -> Path:
+    """Return the path of the CSV file that lists differences from the operator's allocation."""
+    return office.folder / "differences" / f"{plan.differences[0].start[:10]}.csv"
+
+
+def keep_findings(office: Office, plan: Import) -> list[Path]:
+    """Save an import's allocation differences, points, digests and formats; return new formats."""
+    for cancellation in plan.cancellations:
+        archive_cancellation(office.folder, cancellation)
+    archive_messages(office.folder, plan.formats)
+    plan.unbilled.save(office.folder)
+    plan.overlaps.save(office.folder)
+    if plan.differences:
+        path = differences_file(office, plan)
+        make_folder(path.parent)
+        write_atomically(path, csv_bytes([Difference._fields, *plan.differences]), OWNER_ONLY)
+    if plan.operator_points is not None:
+        keep_points(office.folder, plan.operator_points)
+    new_formats = [] if plan.withholds_format else remember_formats(office.folder, plan.formats)
+    record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
+    return new_formats

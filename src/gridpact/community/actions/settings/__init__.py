@@ -1,0 +1,1 @@
+"""Actions on a community's settings and its public site."""

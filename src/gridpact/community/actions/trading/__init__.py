@@ -1,0 +1,1 @@
+"""Actions on a market's terms, and on its members' agents and devices."""
