@@ -37,7 +37,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY
-from gridpact.community.views.office_copy import check_target
+from gridpact.community.views.backups.office_copy import check_target
 from gridpact.node.office_copy.store import CopyStore
 
 PDF_BYTES = 57_000

@@ -86,7 +86,7 @@ TESTS = (
     "tests/unit/community/actions/contracts/test_steps.py",
     "tests/unit/community/actions/corrections/test_past_periods.py",
     "tests/unit/community/readings/test_holders.py",
-    "tests/unit/community/views/test_checks.py",
+    "tests/unit/community/views/billing/test_checks.py",
     "tests/unit/community/views/test_money_summary.py",
     "tests/unit/community/trading/test_retail_vat.py",
     "tests/unit/community/trading/test_market_days.py",
@@ -100,7 +100,7 @@ TESTS = (
     "tests/unit/community/tariffs",
     "tests/unit/community/settings/test_billing_calendar.py",
     "tests/unit/community/test_office.py",
-    "tests/unit/community/views/test_preview.py",
+    "tests/unit/community/views/billing/test_preview.py",
     "tests/unit/community/tariffs/test_prices.py",
 )
 """The tests that run against mutants, besides the doctests of the mutated files."""

@@ -35,7 +35,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import read_records
-from gridpact.community.views.corrections import list_differences, list_waiting_rows
+from gridpact.community.views.corrections.pending import list_differences, list_waiting_rows
 
 RATES = {"small_business": 0, "standard": Fraction(1, 5)}
 METER_FEE_CENTS, JOINING_FEE_CENTS = 310, 700

@@ -57,7 +57,7 @@ from gridpact.community.payments.balances import (
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
-from gridpact.community.views.checks import check_statements
+from gridpact.community.views.billing.checks import check_statements
 from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock

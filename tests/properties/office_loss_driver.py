@@ -49,8 +49,8 @@ from gridpact.community.findings import list_stops
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items
 from gridpact.community.payments.held_files import locate_file
-from gridpact.community.views.office_copy import UNCONFIRMED, list_held_back, list_outgoing
-from gridpact.community.views.reminders import name_letter
+from gridpact.community.views.backups.office_copy import UNCONFIRMED, list_held_back, list_outgoing
+from gridpact.community.views.payments.reminders import name_letter
 from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger
 from gridpact.node.signer import keyfile

@@ -27,8 +27,8 @@ from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, SETTINGS, Office
-from gridpact.community.views.corrections import list_differences, list_waiting_rows
-from gridpact.community.views.timeline_questions import list_timeline_questions
+from gridpact.community.views.corrections.pending import list_differences, list_waiting_rows
+from gridpact.community.views.corrections.questions import list_timeline_questions
 from gridpact.node.signer.keyfile import unlock
 
 SETTINGS_TEXT = """

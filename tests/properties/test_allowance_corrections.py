@@ -12,7 +12,7 @@ import pytest
 from tests.support.ledger_harness import DAY, MARKET
 from tests.support.scheme_bench import MEMBERS, SchemeBench
 
-from gridpact.community.views.allowances import list_positions, summarize_scheme
+from gridpact.community.views.trading.allowances import list_positions, summarize_scheme
 from gridpact.core.model import Side
 from gridpact.core.model.certificates import DailyUse
 from gridpact.core.units import SECONDS_PER_DAY

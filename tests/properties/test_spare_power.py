@@ -7,8 +7,8 @@ import pytest
 
 from gridpact.community.views.energy.day_table import ROWS, DayTable, list_slots
 from gridpact.community.views.energy.public_sums import MEMBERS_MIN, sum_public_rows
-from gridpact.community.views.energy.spare_power import divide_surplus_w
-from gridpact.community.views.energy.visible_days import VisibleDay
+from gridpact.community.views.energy_history.spare_power import divide_surplus_w
+from gridpact.community.views.energy_history.visible_days import VisibleDay
 
 
 def share_day(number, net_wh):

@@ -26,7 +26,7 @@ from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.office import Office
 from gridpact.community.settings import example
-from gridpact.community.views.timeline_questions import list_timeline_questions
+from gridpact.community.views.corrections.questions import list_timeline_questions
 
 RECORDED = read_recorded()
 each_office = pytest.mark.parametrize("released", list_offices(), ids=name_recording)

@@ -48,7 +48,7 @@ from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.members.contract_parties import list_contracts
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
-from gridpact.community.views.corrections import list_differences
+from gridpact.community.views.corrections.pending import list_differences
 from gridpact.core.model import LineKind
 from gridpact.ledger.kernel.blocks import read_record, record_hash
 from gridpact.ledger.kernel.proofs import ProofFile, proof_bytes

@@ -58,7 +58,7 @@ COMPARED_TYPES = (Account, Bill, CommunityDay, DayEnergy, DocumentCount, MemberD
 """Types of the state entries to compare; entries that count transactions are excluded."""
 PRELOADED = [
     "gridpact.community.actions.readings.imports.importer",
-    "gridpact.community.views.preview_pages",
+    "gridpact.community.views.billing.preview_pages",
     "facturx",
     "typst",
 ]

@@ -22,7 +22,7 @@ from gridpact.apps.web.api.ledger import SignedTransaction, Transactions
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.trading.agents import open_author
-from gridpact.community.views.anchoring import compare_with_anchors, read_contact
+from gridpact.community.views.governance.anchoring import compare_with_anchors, read_contact
 from gridpact.core.codec import sha256
 from gridpact.core.model import Phase, Side, SlotOrders, Verdict
 from gridpact.lab.demo_village.founding import compute_begin_s, locate_validators

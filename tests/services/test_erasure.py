@@ -21,7 +21,7 @@ from tests.support.trading_community import admit, init, run
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.trading.validators import locate_local_validators
-from gridpact.community.views.office_copy import read_status
+from gridpact.community.views.backups.office_copy import read_status
 from gridpact.core.model import Phase, SlotState
 from gridpact.ledger.accounts.erasures import ErasureRequest, erasure_key
 from gridpact.ledger.governance.types import list_proposals

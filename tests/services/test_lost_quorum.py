@@ -15,7 +15,7 @@ from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.payments.bank import BookPayments, RecordCashPayment
 from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.views.unrecorded import list_unrecorded
+from gridpact.community.views.backups.unrecorded import list_unrecorded
 from gridpact.core.errors import InputError
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel import Account, account_key

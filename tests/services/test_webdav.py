@@ -40,7 +40,7 @@ from gridpact.community.backups.targets import types, webdav
 from gridpact.community.backups.targets.local_state import read_choice, read_failure
 from gridpact.community.backups.targets.webdav import WebDavStorage
 from gridpact.community.office import KEY, Office
-from gridpact.community.views.office_copy import check_target, list_held_back, read_status
+from gridpact.community.views.backups.office_copy import check_target, list_held_back, read_status
 from gridpact.core.errors import InputError
 
 ALL_NUMBERS = [f"2026-{number:04}" for number in range(1, 7)]

@@ -23,7 +23,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import format_member
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, Office
-from gridpact.community.views.office_copy import list_held_back
+from gridpact.community.views.backups.office_copy import list_held_back
 from gridpact.core.errors import InputError
 from gridpact.node.office_copy.encryption import read_copy
 

@@ -26,8 +26,8 @@ from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
 from gridpact.community.views.launch import LegalDetails, is_dismissed, read_legal_details
-from gridpact.community.views.meters import list_meters
-from gridpact.community.views.news import list_news
+from gridpact.community.views.mail.news import list_news
+from gridpact.community.views.members.meters import list_meters
 
 DETAILS, CHANGES = "/me/details", "/office/members/changes"
 RUN_ACTIONS = {ApproveRun, ContinueRun, FetchBankFile}

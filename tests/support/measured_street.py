@@ -20,7 +20,7 @@ from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.trading.agents import send_instructions
-from gridpact.community.views.energy.service import History
+from gridpact.community.views.energy_history.service import History
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.view import read_ledger
 

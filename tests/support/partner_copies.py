@@ -15,7 +15,7 @@ from tests.support.trading_community import admit, day, init, run
 from gridpact.community.actions.backups import copier, newest_copy
 from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.office import KEY, LEDGER, OFFICE, Office
-from gridpact.community.views import office_copy
+from gridpact.community.views.backups import office_copy
 from gridpact.node.candidacy import CANDIDATE
 from gridpact.node.office_copy import status, store
 from gridpact.operations.view import read_ledger

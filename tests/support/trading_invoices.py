@@ -15,7 +15,7 @@ from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.payments.ledger_balances import update_ledger_balances
-from gridpact.community.views.unrecorded import list_unrecorded
+from gridpact.community.views.backups.unrecorded import list_unrecorded
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.transactions import Kind

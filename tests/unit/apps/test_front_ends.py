@@ -74,7 +74,7 @@ from gridpact.community.readings.inbox import INBOX, list_held
 from gridpact.community.trading.agents import read_instructions
 from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
-from gridpact.community.views.corrections import list_waiting_rows
+from gridpact.community.views.corrections.pending import list_waiting_rows
 from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock

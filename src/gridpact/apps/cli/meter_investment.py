@@ -112,7 +112,7 @@ def replay_member(investment: Investment, paths: Sequence[Path], name: str) -> t
         text = "needs a community's folder; to choose a meter of a file, use --meter"
         raise InputError([Problem("--member", text)])
     from gridpact.apps.meter.investment import estimate_member_earnings
-    from gridpact.community.views.energy.member_year import load_member_year
+    from gridpact.community.views.energy_history.member_year import load_member_year
 
     year = load_member_year(paths[0], name)
     if not year.hours:

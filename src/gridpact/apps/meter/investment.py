@@ -19,7 +19,7 @@ from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.standard_profile import StandardProfile
 
 if TYPE_CHECKING:
-    from gridpact.community.views.energy.member_year import MemberYear, PricedHour
+    from gridpact.community.views.energy_history.member_year import MemberYear, PricedHour
 
 RANGES = {
     "battery-kwh": (0, 10_000),

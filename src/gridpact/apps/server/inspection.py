@@ -16,7 +16,7 @@ from gridpact.community.actions.backups.folders import LAST, Backup
 from gridpact.community.database.versions import DATABASE as OFFICE_DATABASE
 from gridpact.community.json_lists import read_list
 from gridpact.community.office import LEDGER, SETTINGS, Office
-from gridpact.community.views.office_copy import describe_state, list_statuses
+from gridpact.community.views.backups.office_copy import describe_state, list_statuses
 from gridpact.community.views.questions import list_questions
 from gridpact.core.errors import GridpactError
 from gridpact.node.client.submission import read_peer_status

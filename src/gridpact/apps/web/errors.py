@@ -15,7 +15,7 @@ from gridpact.apps.web.lost_forms import get_referrer, send_to_sign_in
 from gridpact.apps.web.proxy import ForeignRequestError
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest
-from gridpact.community.views.office_copy import UNCONFIRMED
+from gridpact.community.views.backups.office_copy import UNCONFIRMED
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

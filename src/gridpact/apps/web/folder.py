@@ -16,7 +16,7 @@ from gridpact.community.modes.base import Mode
 from gridpact.community.modes.lookup import find_mode
 from gridpact.community.office import LEDGER
 from gridpact.community.settings import CONTRACTS
-from gridpact.community.views.energy.service import History
+from gridpact.community.views.energy_history.service import History
 from gridpact.consensus.engines import ENGINES
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.elections import FIXED

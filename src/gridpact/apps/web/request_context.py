@@ -17,7 +17,7 @@ from gridpact.apps.web.accounts import Account, Role, Session
 from gridpact.apps.web.cash_audit import is_permitted
 from gridpact.apps.web.second_factor import policy
 from gridpact.apps.web.words import LANGUAGES, Words, language_for
-from gridpact.community.views.finances import Finances, read_finances
+from gridpact.community.views.payments.finances import Finances, read_finances
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -10,7 +10,7 @@ from litestar.exceptions import NotFoundException
 
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.views.standing import (
+from gridpact.community.views.trading.standing import (
     PENALTY_LABELS,
     Period,
     find_next_invoiced,

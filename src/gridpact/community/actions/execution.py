@@ -25,7 +25,7 @@ from gridpact.community.database.versions import read_version
 from gridpact.community.findings import Level, build_stop, list_findings, list_stops
 from gridpact.community.office import command_line
 from gridpact.community.payments.reconciliation import check_ledger_behind
-from gridpact.community.views.office_copy import (
+from gridpact.community.views.backups.office_copy import (
     UNCONFIRMED,
     is_copy_required,
     list_held_back,

@@ -12,18 +12,18 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.question_types import Question
 from gridpact.community.readings.gross_values import ask_about_overlaps
+from gridpact.community.views.billing.grid_price_questions import ask_about_grid_prices
 from gridpact.community.views.books.shares import ask_about_shares
-from gridpact.community.views.devices.questions import ask_about_devices
-from gridpact.community.views.fee_questions import ask_about_fees
-from gridpact.community.views.grid_price_questions import ask_about_grid_prices
-from gridpact.community.views.member_questions import (
+from gridpact.community.views.corrections.questions import list_timeline_questions
+from gridpact.community.views.members.fee_questions import ask_about_fees
+from gridpact.community.views.members.questions import (
     ask_about_columns,
     ask_about_plants,
     ask_about_terms,
 )
-from gridpact.community.views.message_questions import ask_about_totals, ask_about_unknown_messages
-from gridpact.community.views.table_questions import ask_about_reversals
-from gridpact.community.views.timeline_questions import list_timeline_questions
+from gridpact.community.views.members.table_questions import ask_about_reversals
+from gridpact.community.views.readings.devices.questions import ask_about_devices
+from gridpact.community.views.readings.questions import ask_about_totals, ask_about_unknown_messages
 from gridpact.core.text.translation import join_messages, verbatim
 
 if TYPE_CHECKING:

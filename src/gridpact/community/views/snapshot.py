@@ -36,12 +36,12 @@ from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.returned_debits import read_returned_debits
 from gridpact.community.readings.amounts import sum_ledger
+from gridpact.community.views.backups.held_documents import find_hidden
 from gridpact.community.views.energy.retained_sales import read_retained_sales
 from gridpact.community.views.energy.totals import OfficeTerms
-from gridpact.community.views.held_documents import find_hidden
-from gridpact.community.views.proof_comparison import Comparison
+from gridpact.community.views.proofs.comparison import Comparison
+from gridpact.community.views.proofs.verification import verify_document
 from gridpact.community.views.summary.service import MoneyView
-from gridpact.community.views.verification import verify_document
 from gridpact.core.codec import sha256
 from gridpact.node.duty_key import has_duties
 from gridpact.operations.view import read_ledger

@@ -14,9 +14,9 @@ from gridpact.community.members.battery_reports import save_battery_history, sav
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.office import INTERVAL_S, LEDGER, MARKET
-from gridpact.community.views.energy.service import History
-from gridpact.community.views.energy.spare_power import DAYS, divide_surplus_w
-from gridpact.community.views.energy.visible_days import VisibleDay, read_visible_days
+from gridpact.community.views.energy_history.service import History
+from gridpact.community.views.energy_history.spare_power import DAYS, divide_surplus_w
+from gridpact.community.views.energy_history.visible_days import VisibleDay, read_visible_days
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.model import Agreement
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR

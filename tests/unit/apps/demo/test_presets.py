@@ -11,7 +11,7 @@ from gridpact.apps.demo.processes import Village
 from gridpact.apps.demo.server import open_village_site
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET
-from gridpact.community.views.standing import read_standing
+from gridpact.community.views.trading.standing import read_standing
 from gridpact.core.model import Agreement, SlotState
 from gridpact.lab.demo_village.device_log import list_device_slots
 from gridpact.lab.demo_village.faults import Faults

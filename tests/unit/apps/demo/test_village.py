@@ -29,7 +29,7 @@ from gridpact.community.members.battery_plans import find_mode_plan
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.community.payments.balances import dues
-from gridpact.community.views.certificates import read_certificates
+from gridpact.community.views.trading.certificates import read_certificates
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, SlotState
 from gridpact.lab.demo_village.history import write_history

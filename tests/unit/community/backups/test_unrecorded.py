@@ -49,10 +49,10 @@ from gridpact.community.payments.balances import dues, entries_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.readings.gaps import days_with_readings
+from gridpact.community.views.backups.unrecorded import list_unrecorded
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
-from gridpact.community.views.unrecorded import list_unrecorded
-from gridpact.community.views.verification import verify_document
+from gridpact.community.views.proofs.verification import verify_document
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import AccountMode, Verdict
 from gridpact.ledger.archive.types import ArchivePeriod
@@ -183,7 +183,9 @@ def test_nothing_is_decided_while_the_node_catches_up(folder, monkeypatch):
     do(folder, ClosePeriod("2026-06"))
     restored = restore(backup, folder)
     before = list_ids(restored)
-    monkeypatch.setattr("gridpact.community.views.unrecorded.wait_until_current", lambda _: False)
+    monkeypatch.setattr(
+        "gridpact.community.views.backups.unrecorded.wait_until_current", lambda _: False
+    )
     printed = json.loads(run("community", "unrecorded", restored, "--json"))
     assert [finding["code"] for finding in printed["findings"]] == ["node_behind"]
     for action in (RecoverDocuments(), ReverseEntries(["all"])):

@@ -21,7 +21,7 @@ from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.ledger_balances import update_ledger_balances
-from gridpact.community.views.periods import list_period_names
+from gridpact.community.views.billing.periods import list_period_names
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import InputError
 from gridpact.core.units import NANO_PER_CENT

@@ -31,7 +31,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import ManualRow, insert_manual_row
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
-from gridpact.community.views.corrections import list_waiting_rows
+from gridpact.community.views.corrections.pending import list_waiting_rows
 
 SMALL, STANDARD = '"small_business"', '"standard"'
 METER_FEE = '[fees.meter]\ntext = "Meter"\nper = "meter-month"\namount = {2026-01-01 = 30}'

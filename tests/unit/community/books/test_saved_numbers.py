@@ -6,7 +6,7 @@ from gridpact.community.actions.payments.opening_balances import SetOpeningBalan
 from gridpact.community.billing.trial_table import read_trial_table
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
-from gridpact.community.views.trial import _find_member
+from gridpact.community.views.billing.trial import _find_member
 
 
 def test_opening_balances_and_trial_tables(community, tmp_path):

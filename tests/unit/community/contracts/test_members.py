@@ -29,8 +29,8 @@ from gridpact.community.members.contract_parties import list_contracts
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.views.energy.retained_sales import read_retained_sales, retain_sales
-from gridpact.community.views.member_export import export_member
-from gridpact.community.views.member_table import tabulate_members, write_csv
+from gridpact.community.views.members.export import export_member
+from gridpact.community.views.members.table import tabulate_members, write_csv
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.node.signer.keyfile import unlock

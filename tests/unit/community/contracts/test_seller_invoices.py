@@ -36,7 +36,7 @@ from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.office import KEY, Office
-from gridpact.community.views.verification import verify_document
+from gridpact.community.views.proofs.verification import verify_document
 from gridpact.core.errors import InputError
 from gridpact.ledger.kernel.archive import archive_key
 from gridpact.ledger.kernel.proofs import ProofError

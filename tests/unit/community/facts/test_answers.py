@@ -21,7 +21,7 @@ from gridpact.community.database.period_facts import read_period_facts, save_per
 from gridpact.community.facts.kinds import KINDS
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.readings.day_prices import PriceRule
-from gridpact.community.views.timeline_questions import list_open_differences
+from gridpact.community.views.corrections.questions import list_open_differences
 
 NOVEMBER = "2026-11"
 DAYS = date(2026, 11, 29), date(2026, 11, 30)

@@ -15,7 +15,7 @@ from gridpact.community.actions.settings.settings_file import edit_settings, par
 from gridpact.community.billing.agreed_fees import build_fee_table, read_fee_table
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.views.corrections import list_differences, list_waiting_rows
+from gridpact.community.views.corrections.pending import list_differences, list_waiting_rows
 from gridpact.core.errors import InputError
 
 DAY, TODAY, PERIOD = date(2026, 9, 30), date(2026, 10, 31), "2026-09"

@@ -15,7 +15,7 @@ from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.invoicing.tax_profile import get_shipped_profile
 from gridpact.community.invoicing.types import Adjustment
-from gridpact.community.views.document_texts import translate_document
+from gridpact.community.views.billing.document_texts import translate_document
 
 TAXED = Vat("S", 200)
 APRIL, MAY = date(2025, 4, 1), date(2025, 5, 1)

@@ -31,7 +31,7 @@ from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.views.books.letters import compose_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.records import read_records
-from gridpact.community.views.reminders import plan_reminders
+from gridpact.community.views.payments.reminders import plan_reminders
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.node.signer.keyfile import unlock

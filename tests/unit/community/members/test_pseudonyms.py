@@ -21,8 +21,8 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.readings.staleness import find_stale_days
-from gridpact.community.views.member_export import export_member
-from gridpact.community.views.meters import list_meters
+from gridpact.community.views.members.export import export_member
+from gridpact.community.views.members.meters import list_meters
 from gridpact.core.model import Bill
 from gridpact.node.privacy.export import export_participant
 from gridpact.node.privacy.personal_data import scan_payloads

@@ -17,9 +17,9 @@ from gridpact.community.database.replaced_values import read_replaced_values
 from gridpact.community.findings import Level
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
+from gridpact.community.views.corrections.questions import list_undated_changes
+from gridpact.community.views.members.table_questions import check_restored_accounts
 from gridpact.community.views.questions import list_questions
-from gridpact.community.views.table_questions import check_restored_accounts
-from gridpact.community.views.timeline_questions import list_undated_changes
 from gridpact.core.errors import InputError
 from gridpact.markets.sharing.rules import SharingKey
 

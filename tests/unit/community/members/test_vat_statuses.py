@@ -19,8 +19,8 @@ from gridpact.community.members.fields import format_member
 from gridpact.community.members.sites import Site
 from gridpact.community.members.table import read_members
 from gridpact.community.office import Office
-from gridpact.community.views.member_export import export_member
-from gridpact.community.views.member_table import tabulate_members, write_csv
+from gridpact.community.views.members.export import export_member
+from gridpact.community.views.members.table import tabulate_members, write_csv
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

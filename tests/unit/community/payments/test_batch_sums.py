@@ -13,7 +13,7 @@ from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of, dues, entries_of, unconfirmed_refunds
 from gridpact.community.payments.batches import take_back
 from gridpact.community.payments.unexecuted import count_unexecuted
-from gridpact.community.views.bank_files import check_files
+from gridpact.community.views.payments.bank_files import check_files
 from gridpact.node.signer.keyfile import unlock
 
 TODAY = date(2026, 8, 20)

@@ -26,8 +26,8 @@ from gridpact.community.office import Office
 from gridpact.community.payments import batches
 from gridpact.community.payments.balances import account_items, batches_of, dues
 from gridpact.community.payments.batches import take_back
-from gridpact.community.views.finances import read_finances
-from gridpact.community.views.open_amounts import list_debts
+from gridpact.community.views.payments.finances import read_finances
+from gridpact.community.views.payments.open_amounts import list_debts
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import InputError
 from gridpact.node.client import submission

@@ -18,7 +18,7 @@ from gridpact.community.invoicing.types import Mandate
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.payments.balances import batches_of, dues, entries_of
 from gridpact.community.payments.batches import take_back
-from gridpact.community.views.finances import Finances
+from gridpact.community.views.payments.finances import Finances
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

@@ -13,7 +13,7 @@ from tests.unit.community.banking.books import COMMUNITY, document, mandate, mem
 from gridpact.community.banking import BankRow, attempts, match, open_items, sepa_files
 from gridpact.community.payments.balances import batches_of, dues, unconfirmed_refunds
 from gridpact.community.payments.batches import take_back
-from gridpact.community.views.bank_files import check_files
+from gridpact.community.views.payments.bank_files import check_files
 
 BEN, NAME, START = "2026-0003", "D-00001", date(2026, 6, 1)
 

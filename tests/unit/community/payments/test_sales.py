@@ -41,8 +41,8 @@ from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.books.sales import compute_sales_statements
 from gridpact.community.views.books.statements import compute_account_statements
-from gridpact.community.views.member_export import export_member
-from gridpact.community.views.reminders import plan_reminders
+from gridpact.community.views.members.export import export_member
+from gridpact.community.views.payments.reminders import plan_reminders
 from gridpact.core.errors import InputError
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger import kernel

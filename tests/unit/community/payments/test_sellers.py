@@ -17,7 +17,7 @@ from gridpact.community.payments.balances import account_items, unconfirmed_refu
 from gridpact.community.payments.batches import files_for_bank, prepare
 from gridpact.community.payments.direct import mark_for_sellers, read_direct_items, unmark_paid
 from gridpact.community.views.books.records import read_records
-from gridpact.community.views.reminders import list_overdue
+from gridpact.community.views.payments.reminders import list_overdue
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

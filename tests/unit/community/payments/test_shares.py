@@ -45,10 +45,10 @@ from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.books.shares import list_holders
 from gridpact.community.views.books.statements import compute_account_statements
-from gridpact.community.views.erasure import list_obstacles
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.erasure import list_obstacles
+from gridpact.community.views.members.export import export_member
+from gridpact.community.views.payments.reminders import plan_reminders
 from gridpact.community.views.questions import list_plain_questions
-from gridpact.community.views.reminders import plan_reminders
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

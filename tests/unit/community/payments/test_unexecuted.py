@@ -21,7 +21,7 @@ from gridpact.community.actions.requests import Request
 from gridpact.community.office import KEY
 from gridpact.community.payments.balances import batches_of, dues, unconfirmed_refunds
 from gridpact.community.payments.unexecuted import count_unexecuted
-from gridpact.community.views.bank_files import check_files, list_missed_payments
+from gridpact.community.views.payments.bank_files import check_files, list_missed_payments
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

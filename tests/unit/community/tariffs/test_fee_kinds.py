@@ -35,8 +35,8 @@ from gridpact.community.members.sites import Site
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.tariffs.fees import Fee, charge_fees
 from gridpact.community.views.books.records import separate_untaxed
-from gridpact.community.views.corrections import list_waiting_rows
-from gridpact.community.views.member_table import tabulate_members, write_csv
+from gridpact.community.views.corrections.pending import list_waiting_rows
+from gridpact.community.views.members.table import tabulate_members, write_csv
 from gridpact.community.views.questions import list_questions
 from gridpact.core.text.translation import Translator
 from gridpact.energy.tables.calendar import days_between

@@ -27,13 +27,13 @@ from gridpact.community.modes.base import Mode
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.settings import example
-from gridpact.community.views.correction_plan import plan_correction
-from gridpact.community.views.corrections import list_waiting_rows
-from gridpact.community.views.summary.service import MoneyView
-from gridpact.community.views.timeline_questions import (
+from gridpact.community.views.corrections.pending import list_waiting_rows
+from gridpact.community.views.corrections.plan import plan_correction
+from gridpact.community.views.corrections.questions import (
     list_open_differences,
     list_timeline_questions,
 )
+from gridpact.community.views.summary.service import MoneyView
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 

@@ -35,8 +35,8 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.trading.agents import read_instructions
 from gridpact.community.trading.market_days import plan_day_billing
-from gridpact.community.views.allowances import list_allowance_obstacles
-from gridpact.community.views.erasure import list_obstacles
+from gridpact.community.views.members.erasure import list_obstacles
+from gridpact.community.views.trading.allowances import list_allowance_obstacles
 from gridpact.core.model import Verdict
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.allowances.records import get_corrections

@@ -33,8 +33,8 @@ from gridpact.community.actions.billing.issuance.close import close, end_days
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.trading.market_days import explain_open_days, plan_day_billing
-from gridpact.community.views import certificates as certificate_views
-from gridpact.community.views.certificates import (
+from gridpact.community.views.trading import certificates as certificate_views
+from gridpact.community.views.trading.certificates import (
     find_first_final_day,
     read_certificates,
     write_statement,

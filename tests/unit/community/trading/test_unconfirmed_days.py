@@ -27,8 +27,8 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.pseudonyms import Pseudonyms, save_pseudonyms
 from gridpact.community.members.terms import point_id
 from gridpact.community.office import KEY, Office
-from gridpact.community.views.monthly_run import list_open_periods
-from gridpact.community.views.periods import State
+from gridpact.community.views.billing.monthly_run import list_open_periods
+from gridpact.community.views.billing.periods import State
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict

@@ -38,8 +38,8 @@ from gridpact.community.actions.payments.opening_balances import SetOpeningBalan
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.office import LEDGER, Office
-from gridpact.community.views.energy.service import History
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.energy_history.service import History
+from gridpact.community.views.members.export import export_member
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator

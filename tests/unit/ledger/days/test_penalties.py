@@ -10,7 +10,7 @@ from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET
 from tests.support.real_market import NEXT_PERIOD, PERIOD, RealBench, slot_start
 
-from gridpact.community.views.standing import _read_day
+from gridpact.community.views.trading.standing import _read_day
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, Verdict
 from gridpact.ledger.app.conservation import balance_violations

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.actions.founding import Founding
-    from gridpact.community.views.allowances import CycleSummary, Position, SchemeSummary
+    from gridpact.community.views.trading.allowances import CycleSummary, Position, SchemeSummary
     from gridpact.operations.view import LedgerView
 
 _MASSES = ("allocated", "carried", "bought", "sold", "emitted", "surplus")
@@ -54,7 +54,7 @@ def allowances(
     from gridpact.apps.cli.validators.proposals import print_proposals
     from gridpact.community.actions.trading.allowances import ChangeAllowances
     from gridpact.community.office import LEDGER, command_line
-    from gridpact.community.views.allowances import summarize_scheme
+    from gridpact.community.views.trading.allowances import summarize_scheme
     from gridpact.node.candidacy import require_started
     from gridpact.operations.view import read_ledger
 
@@ -116,7 +116,7 @@ def _list_rows(
     """Return id, name and figures: of one member in all cycles, or of all in the latest two."""
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.office import SETTINGS
-    from gridpact.community.views.allowances import read_position
+    from gridpact.community.views.trading.allowances import read_position
 
     names = {name: name for name in view.list_names("metering/")}
     if (folder / SETTINGS).is_file():  # Other validators know members only by their ids.

@@ -65,7 +65,7 @@ def _choose_action(question: str, reply: str, reason: str, amounts: list[str]) -
     from gridpact.community.actions.questions import LeaveAsItIs
     from gridpact.community.database.answers import LEAVE
     from gridpact.community.facts.differences import BILL
-    from gridpact.community.views.timeline_questions import CORRECTION, FIRST_DAY
+    from gridpact.community.views.corrections.questions import CORRECTION, FIRST_DAY
 
     if (question, reply) == (CORRECTION, BILL):
         pairs = [text.rpartition("=") for text in amounts]

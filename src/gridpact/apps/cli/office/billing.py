@@ -56,7 +56,7 @@ def close(
     """
     from gridpact.community.actions.billing.documents import ClosePeriod
     from gridpact.community.actions.types import Plan
-    from gridpact.community.views.trial import assume_billed, compare_totals
+    from gridpact.community.views.billing.trial import assume_billed, compare_totals
     from gridpact.core.text.amounts import counted
 
     if compare and not dry_run:

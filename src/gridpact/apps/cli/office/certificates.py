@@ -14,7 +14,7 @@ from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office
-    from gridpact.community.views.certificates import CertificateAccount
+    from gridpact.community.views.trading.certificates import CertificateAccount
 
 
 def certificates(
@@ -38,7 +38,7 @@ def certificates(
     Example: `gridpact community certificates sonnfeld "Ada Moser" --statement ada.json`
     """
     from gridpact.community.members.directory import person_named, read_people
-    from gridpact.community.views.certificates import has_certificates, read_certificates
+    from gridpact.community.views.trading.certificates import has_certificates, read_certificates
 
     office, people = open_office(folder), read_people(folder)
     if not has_certificates(office.view):
@@ -79,7 +79,7 @@ def certificates(
 def _write_statement(
     office: Office, member: str, account: CertificateAccount, path: Path
 ) -> dict[str, Any]:
-    from gridpact.community.views.certificates import write_statement
+    from gridpact.community.views.trading.certificates import write_statement
     from gridpact.core.files import OWNER_ONLY, write_atomically
 
     with office.ledger() as store, store.one_moment():

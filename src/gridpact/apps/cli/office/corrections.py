@@ -44,7 +44,7 @@ def correct(
     """
     from gridpact.community.actions.corrections.past_periods import CorrectPeriod
     from gridpact.community.office import command_line
-    from gridpact.community.views.corrections import list_differences
+    from gridpact.community.views.corrections.pending import list_differences
 
     output = JsonOutput(command, as_json)
     runner = Runner(command, folder, passphrase_file, strict=strict)
@@ -123,7 +123,7 @@ def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None
 
     Example: `gridpact community row list sonnfeld`
     """
-    from gridpact.community.views.corrections import list_waiting_rows
+    from gridpact.community.views.corrections.pending import list_waiting_rows
 
     output, office = JsonOutput(command, as_json), open_office(folder)
     rows = list_waiting_rows(office)

@@ -144,7 +144,7 @@ def list_(command: typer.Context, folder: Folder, as_json: Json = False) -> None
     Example: `gridpact community eda list sonnfeld`
     """
     from gridpact.community.members.directory import read_people
-    from gridpact.community.views.eda import check_points, list_messages
+    from gridpact.community.views.readings.eda import check_points, list_messages
 
     output = JsonOutput(command, as_json)
     office = open_office(folder)

@@ -14,7 +14,7 @@ from gridpact.apps.cli.votes import Back, Ballot, print_vote, read_ballot
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
-    from gridpact.community.views.elections import ElectionReport, Result
+    from gridpact.community.views.governance.elections import ElectionReport, Result
     from gridpact.operations.view import LedgerView
 
 
@@ -33,7 +33,7 @@ def vote(
     """
     from gridpact.community.actions.governance.elections import CastVote
     from gridpact.community.members.directory import person_named, read_people
-    from gridpact.community.views.elections import read_vote
+    from gridpact.community.views.governance.elections import read_vote
 
     is_change = back is not None or ballot is not None
     runner = Runner(command, folder, passphrase_file, quiet=as_json) if is_change else None
@@ -81,7 +81,7 @@ def election(folder: Folder, as_json: Json = False) -> None:
 
 def _require_election(view: LedgerView) -> ElectionReport:
     from gridpact.community.actions.governance.elections import NO_ELECTIONS
-    from gridpact.community.views.elections import read_election
+    from gridpact.community.views.governance.elections import read_election
 
     if (report := read_election(view)) is None:
         raise InputError([Problem("", NO_ELECTIONS)])

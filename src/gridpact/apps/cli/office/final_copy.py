@@ -55,6 +55,6 @@ def _finish(folder: Path, *, may_wait: bool) -> list[Finding]:
     if not folder.is_dir() or read_choice(folder) is None:
         return []
     from gridpact.community.actions.backups.copier import finish_copy
-    from gridpact.community.views.office_copy import check_damage, check_target
+    from gridpact.community.views.backups.office_copy import check_damage, check_target
 
     return finish_copy(folder) if may_wait else [*check_target(folder), *check_damage(folder)]

@@ -117,7 +117,7 @@ def _warn_of_old_code(folder: Path) -> None:
     from gridpact.community.actions.backups.target_copier import update_target
     from gridpact.community.backups.targets.local_state import read_target_status
     from gridpact.community.office import command_line
-    from gridpact.community.views.office_copy import read_partner_status
+    from gridpact.community.views.backups.office_copy import read_partner_status
     from gridpact.node.office_copy.store import GENERATION_DAYS
 
     if read_partner_status(folder) is not None:  # The replacement has waited only for the partners.

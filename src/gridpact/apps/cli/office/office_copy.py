@@ -65,7 +65,7 @@ def copy(
     Example: `gridpact community copy sonnfeld --to /media/usb`, `gridpact community copy sonnfeld`
     """
     from gridpact.community.backups.targets.local_state import read_target_status
-    from gridpact.community.views.office_copy import check_damage, check_target
+    from gridpact.community.views.backups.office_copy import check_damage, check_target
     from gridpact.node.candidacy import require_started
 
     if (to is not None) + release + repair + replace + (extract is not None) > 1:
@@ -109,7 +109,7 @@ def copy(
 
 def _require_copy(folder: Path) -> None:
     from gridpact.community.office import SETTINGS, command_line
-    from gridpact.community.views.office_copy import read_status
+    from gridpact.community.views.backups.office_copy import read_status
 
     if read_status(folder) is not None:
         return
@@ -175,7 +175,7 @@ def _extract(folder: Path, out: Path, passphrase_file: Path | None, *, recover: 
     from gridpact.apps.cli.office.restore import require_new_folder
     from gridpact.community.actions.backups.restoration import extract_target
     from gridpact.community.backups.targets.local_state import read_choice
-    from gridpact.community.views.office_copy import read_partner_status
+    from gridpact.community.views.backups.office_copy import read_partner_status
 
     if (choice := read_choice(folder)) is None or read_partner_status(folder) is not None:
         return extract_partner_copy(folder, out, passphrase_file, recover=recover)
@@ -192,7 +192,7 @@ def _update(folder: Path, *, quiet: bool) -> list[str]:
     from gridpact.community.backups.targets.local_state import read_choice
     from gridpact.community.payments.balances import FOLDER
     from gridpact.community.payments.held_files import HELD
-    from gridpact.community.views.office_copy import list_held_back, read_partner_status
+    from gridpact.community.views.backups.office_copy import list_held_back, read_partner_status
     from gridpact.operations.doctor.removal import detect_removal
 
     status = read_partner_status(folder)
@@ -213,7 +213,11 @@ def _update(folder: Path, *, quiet: bool) -> list[str]:
 
 def _describe(folder: Path) -> list[str]:
     from gridpact.community.office import command_line
-    from gridpact.community.views.office_copy import describe_copy, list_held_back, read_status
+    from gridpact.community.views.backups.office_copy import (
+        describe_copy,
+        list_held_back,
+        read_status,
+    )
 
     lines, status = describe_copy(folder), read_status(folder)
     # Damaged files and those of a diverged folder are also held back, but must not leave.
@@ -225,7 +229,7 @@ def _describe(folder: Path) -> list[str]:
 
 
 def _encode_status(folder: Path) -> dict[str, object]:
-    from gridpact.community.views.office_copy import list_held_back, list_statuses
+    from gridpact.community.views.backups.office_copy import list_held_back, list_statuses
 
     statuses = list_statuses(folder)
     status = statuses[0] if statuses else None  # There is none after `--to none`.

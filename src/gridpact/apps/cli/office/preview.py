@@ -21,7 +21,7 @@ from gridpact.core.units import MICRO_PER_CENT
 
 if TYPE_CHECKING:
     from gridpact.community.invoicing.tax_profile import TaxProfile
-    from gridpact.community.views.preview import Preview
+    from gridpact.community.views.billing.preview import Preview
 
     Language = str
 else:
@@ -81,8 +81,8 @@ def try_(
     """
     from gridpact.community.billing.drafts import Prices
     from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
-    from gridpact.community.views.preview import preview
-    from gridpact.community.views.preview_pages import list_page_names, write_pages
+    from gridpact.community.views.billing.preview import preview
+    from gridpact.community.views.billing.preview_pages import list_page_names, write_pages
 
     # PDFs or a table without the preview's page could be anybody's.
     require_output_folder(out, *({page} for page in list_page_names()))

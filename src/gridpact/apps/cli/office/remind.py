@@ -36,7 +36,7 @@ def remind(
 
     from gridpact.community.actions.payments.reminders import Remind, SendReminders
     from gridpact.community.payments.balances import booked_until
-    from gridpact.community.views.reminders import path_of
+    from gridpact.community.views.payments.reminders import path_of
 
     runner, password = Runner(command, folder, quiet=as_json), read_mail_password(password_file)
     runner.session.read_mail_password = lambda: password
@@ -85,7 +85,7 @@ def _print_letters(
     from gridpact.community.mail.server import address_of
     from gridpact.community.payments.balances import booked_until
     from gridpact.community.views.books.letters import name_reminder
-    from gridpact.community.views.reminders import path_of
+    from gridpact.community.views.payments.reminders import path_of
     from gridpact.core.text.translation import Translator
 
     until, on_paper = booked_until(office), list_paper_members(office)

@@ -160,7 +160,7 @@ def _print_findings(findings: Iterable[Finding]) -> None:
 def _list_next_steps(restoration: Restoration, *, is_confirmed: bool) -> Iterator[str]:
     from gridpact.community.backups.restore import ENDED_ACCESS
     from gridpact.community.office import KEY, command_line
-    from gridpact.community.views.office_copy import read_status
+    from gridpact.community.views.backups.office_copy import read_status
     from gridpact.node.signer.keyfile import is_sealed
 
     folder = restoration.folder

@@ -132,7 +132,7 @@ class Runner:
         from gridpact.community.actions.backups.office_copy import ReleaseFiles
         from gridpact.community.findings import build_stop
         from gridpact.community.office import command_line
-        from gridpact.community.views.office_copy import UNCONFIRMED
+        from gridpact.community.views.backups.office_copy import UNCONFIRMED
 
         held = next((item for item in outcome.findings if item.code == UNCONFIRMED), None)
         if held is None:

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from gridpact.community.office import Office
-    from gridpact.community.views.score_parts import Score
-    from gridpact.community.views.standing import Penalty, Period, Standing
+    from gridpact.community.views.trading.score_parts import Score
+    from gridpact.community.views.trading.standing import Penalty, Period, Standing
 
 _POINT_MICRO = 1_000_000
 
@@ -39,7 +39,7 @@ def standing(
     """
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.office import LEDGER
-    from gridpact.community.views.standing import read_standing
+    from gridpact.community.views.trading.standing import read_standing
     from gridpact.operations.view import read_ledger
 
     office, people = open_office(folder), read_people(folder)
@@ -70,7 +70,11 @@ def standing(
 
 
 def _choose_period(office: Office, name: str) -> Period | None:
-    from gridpact.community.views.standing import find_next_invoiced, has_standings, list_periods
+    from gridpact.community.views.trading.standing import (
+        find_next_invoiced,
+        has_standings,
+        list_periods,
+    )
 
     if not has_standings(office):
         text = (

@@ -23,7 +23,7 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
 
     Example: `gridpact community status sonnfeld`
     """
-    from gridpact.community.views.office_copy import describe_copy, read_status
+    from gridpact.community.views.backups.office_copy import describe_copy, read_status
     from gridpact.community.views.questions import list_questions
     from gridpact.community.views.snapshot import CommunitySource
     from gridpact.core.text.amounts import counted
@@ -59,12 +59,12 @@ def _print_state(snapshot: Snapshot) -> None:
     from gridpact.community.readings.inbox import describe_held, list_held
     from gridpact.community.readings.quality import find_marks
     from gridpact.community.readings.silent_plants import check_plants
-    from gridpact.community.views.anchoring import check_anchors
-    from gridpact.community.views.checks import check_statements
-    from gridpact.community.views.eda import check_points
-    from gridpact.community.views.erasure import describe_erasures
-    from gridpact.community.views.office_copy import describe_copy, read_partner_status
-    from gridpact.community.views.unrecorded import check_records
+    from gridpact.community.views.backups.office_copy import describe_copy, read_partner_status
+    from gridpact.community.views.backups.unrecorded import check_records
+    from gridpact.community.views.billing.checks import check_statements
+    from gridpact.community.views.governance.anchoring import check_anchors
+    from gridpact.community.views.members.erasure import describe_erasures
+    from gridpact.community.views.readings.eda import check_points
     from gridpact.core.text.amounts import counted
     from gridpact.operations.separation import find_exposure
 
@@ -127,8 +127,8 @@ def _describe_periods(snapshot: Snapshot) -> Iterator[str]:
     """Say of each period that has all its readings whether it can be billed."""
     from gridpact.community.actions.billing.issuance.readiness import check_readiness
     from gridpact.community.office import command_line
-    from gridpact.community.views.monthly_run import list_open_periods
-    from gridpact.community.views.periods import State
+    from gridpact.community.views.billing.monthly_run import list_open_periods
+    from gridpact.community.views.billing.periods import State
 
     today = clock.today(snapshot.office)
     states = list_open_periods(snapshot, today)
@@ -149,7 +149,11 @@ def _describe_periods(snapshot: Snapshot) -> Iterator[str]:
 def _describe_bank_files(office: Office) -> Iterator[str]:
     """Name the SEPA files that must not simply be uploaded, and the payments that are missing."""
     from gridpact.community.office import command_line
-    from gridpact.community.views.bank_files import FILE_RESTORED, check_files, list_missed_payments
+    from gridpact.community.views.payments.bank_files import (
+        FILE_RESTORED,
+        check_files,
+        list_missed_payments,
+    )
 
     for name, findings in check_files(office).items():
         yield from (f"{name}: {finding}" for finding in findings)

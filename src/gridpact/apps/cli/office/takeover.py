@@ -67,7 +67,7 @@ def takeover(
     from gridpact.community.actions.backups import takeover_keys as keys
     from gridpact.community.actions.backups.newest_copy import wait_for_newest
     from gridpact.community.actions.backups.takeover import secure_takeover, take_over
-    from gridpact.community.views.office_copy import format_time
+    from gridpact.community.views.backups.office_copy import format_time
     from gridpact.core.text.amounts import counted
     from gridpact.node.signer.keyfile import find_passphrase, is_sealed, unlock
 
@@ -106,7 +106,7 @@ def extract_partner_copy(
     """Decrypt a validator's copy into a new folder, and return the lines to print."""
     from gridpact.community.actions.backups.newest_copy import read_own_copy
     from gridpact.community.actions.backups.partner_generations import extract_copy
-    from gridpact.community.views.office_copy import format_time
+    from gridpact.community.views.backups.office_copy import format_time
     from gridpact.node.signer.keyfile import unlock_with
 
     unlock = partial(unlock_with, passphrase_file=passphrase_file, prompt=ask)
@@ -133,7 +133,7 @@ class _Readers:
     def find(self, head: Head) -> SigningKey:
         """Return a key that opens a generation, or raise InputError."""
         from gridpact.community.actions.backups import takeover_keys as keys
-        from gridpact.community.views.office_copy import format_time
+        from gridpact.community.views.backups.office_copy import format_time
 
         for key in self._keys:
             if key.public in dict(head.readers):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import typer
 
 if TYPE_CHECKING:
-    from gridpact.community.views.trial import Trial
+    from gridpact.community.views.billing.trial import Trial
 
 
 def print_trial(trial: Trial, currency: str) -> None:

@@ -26,7 +26,7 @@ def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) ->
     Example: `gridpact community unrecorded sonnfeld`
     """
     from gridpact.community.office import command_line
-    from gridpact.community.views import unrecorded as view
+    from gridpact.community.views.backups import unrecorded as view
     from gridpact.core.text.amounts import money_with_code
     from gridpact.core.text.formatting import round_money
 

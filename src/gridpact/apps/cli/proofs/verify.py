@@ -262,7 +262,7 @@ def _verify_entry(
     others = [open_claim(state) for state in states if state is not None]
     about: list[str] = []
     if xml and statement:  # only a PDF needs more than the base dependencies
-        from gridpact.community.views.proof_comparison import compare_with_proof
+        from gridpact.community.views.proofs.comparison import compare_with_proof
 
         comparison = compare_with_proof(xml, statement, currency, others)
         about, facts["readings"] = comparison.texts, comparison.readings.to_json()

@@ -120,7 +120,7 @@ def anchor(
 
 def _anchor_community(folder: Path, *, as_json: bool) -> None:
     from gridpact.community.actions.governance.anchoring import anchor_now
-    from gridpact.community.views.anchoring import describe_anchors
+    from gridpact.community.views.governance.anchoring import describe_anchors
 
     status = anchor_now(folder)
     findings = describe_anchors(folder, status)

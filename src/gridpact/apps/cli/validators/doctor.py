@@ -77,7 +77,7 @@ def _check_anchors(folder: Path) -> list[Finding]:
         return []
     from gridpact.community.office import SETTINGS
     from gridpact.community.settings import read_settings
-    from gridpact.community.views.anchoring import check_anchors
+    from gridpact.community.views.governance.anchoring import check_anchors
 
     try:
         findings = check_anchors(folder, read_settings(folder / SETTINGS))

@@ -16,8 +16,8 @@ from gridpact.community.members.battery_plans import (
 )
 from gridpact.community.members.battery_reports import find_current_report, list_battery_reports
 from gridpact.community.members.terms import ledger_point_id
-from gridpact.community.views.energy.battery_days import list_battery_days
-from gridpact.community.views.energy.visible_days import find_slot_start, read_visible_days
+from gridpact.community.views.energy_history.battery_days import list_battery_days
+from gridpact.community.views.energy_history.visible_days import find_slot_start, read_visible_days
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.operations.agents.battery_planner import (
     DAYS_MAX,
@@ -32,7 +32,7 @@ from gridpact.operations.agents.slot_costs import SlotMarket
 
 if TYPE_CHECKING:
     from gridpact.apps.web.folder import MarketFolder
-    from gridpact.community.views.energy.service import History
+    from gridpact.community.views.energy_history.service import History
     from gridpact.community.views.snapshot import Snapshot
     from gridpact.operations.agents.battery import BatteryReport, HomeBattery
 

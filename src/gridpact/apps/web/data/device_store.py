@@ -14,7 +14,7 @@ from nacl.utils import random
 
 from gridpact.apps.web.data.description import Market
 from gridpact.community.office import INTERVAL_S, MARKET
-from gridpact.community.views.devices import readings
+from gridpact.community.views.readings.devices import readings
 from gridpact.core.codec import CodecError, Wire, decode, sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY

@@ -18,7 +18,7 @@ from gridpact.apps.web.data.expected_prices import (
     average_contract_prices,
 )
 from gridpact.community.views.energy.types import Slot
-from gridpact.community.views.energy.visible_days import AGE_DAYS_MAX
+from gridpact.community.views.energy_history.visible_days import AGE_DAYS_MAX
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.operations.agents.forecast import predict_from_recent_days
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from litestar import Litestar
 
     from gridpact.apps.web.data.community import Community
-    from gridpact.community.views.energy.service import History
+    from gridpact.community.views.energy_history.service import History
 
 IDLE_S, BUSY_S = 5.0, 0.02
 """Pauses of the thread; the short one lets waiting pages take the lock."""

@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from gridpact.apps.client.outlook import GridLimit, SparePower
 from gridpact.apps.web.data.forecast import DAYS_MIN
 from gridpact.community.members.preferences import read_all_preferences, read_preferences
-from gridpact.community.views.energy.spare_power import (
+from gridpact.community.views.energy_history.spare_power import (
     DAYS,
     divide_surplus_w,
     estimate_fixed_share_w,
 )
-from gridpact.community.views.energy.visible_days import find_slot_start, read_visible_days
+from gridpact.community.views.energy_history.visible_days import find_slot_start, read_visible_days
 from gridpact.core.units import SECONDS_PER_DAY, W_PER_KW
 from gridpact.markets.sharing.rules import SharingKey, SharingRules
 
 if TYPE_CHECKING:
     from gridpact.apps.web.folder import MarketFolder
-    from gridpact.community.views.energy.service import History
+    from gridpact.community.views.energy_history.service import History
     from gridpact.community.views.snapshot import Snapshot
 
 _FIXED_SHARES = {SharingKey.STATIC, SharingKey.PAIRS, SharingKey.CONTRACTS}

@@ -19,14 +19,14 @@ from gridpact.community.backups.restore import read_restore
 from gridpact.community.members.preferences import read_preferences
 from gridpact.community.settings import Sender
 from gridpact.community.tariffs.time_of_day import Weekday
-from gridpact.community.views.contracts.savings import add_vat
-from gridpact.community.views.member_prices import Item, Price, PriceLine, list_member_prices
-from gridpact.community.views.news import NewsItem, list_news
-from gridpact.community.views.period_totals import (
+from gridpact.community.views.books.period_totals import (
     PeriodTotals,
     list_own_totals,
     list_period_totals,
 )
+from gridpact.community.views.contracts.savings import add_vat
+from gridpact.community.views.mail.news import NewsItem, list_news
+from gridpact.community.views.members.prices import Item, Price, PriceLine, list_member_prices
 from gridpact.core.errors import InputError
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, Translator

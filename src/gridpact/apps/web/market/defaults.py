@@ -7,7 +7,7 @@ from datetime import date
 from typing import NamedTuple
 
 from gridpact.apps.web.market.privacy import is_anonymous
-from gridpact.community.views.elections import read_vote
+from gridpact.community.views.governance.elections import read_vote
 from gridpact.ledger.rules.fulfilment import Fulfilment, RoundResult, fulfilment_key
 from gridpact.operations.view import LedgerView
 

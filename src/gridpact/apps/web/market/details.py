@@ -17,7 +17,7 @@ from gridpact.apps.web.market.moved_load import MovedLoad, read_moved_cars, read
 from gridpact.apps.web.market.privacy import has_anonymous_rest
 from gridpact.apps.web.market.street_carbon import StreetCarbon, sum_street_carbon
 from gridpact.apps.web.market.volumes import Requests, Stages, list_requests, list_stages
-from gridpact.community.views.elections import ElectionReport, read_election
+from gridpact.community.views.governance.elections import ElectionReport, read_election
 from gridpact.core.model import CarbonStatement, SlotState
 from gridpact.ledger.rules.keys import carbon_key
 

@@ -34,8 +34,8 @@ from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.second_factor.store import has_authenticator
 from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.office import LEDGER
-from gridpact.community.views.batteries import has_scheduled_battery
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.export import export_member
+from gridpact.community.views.trading.batteries import has_scheduled_battery
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

@@ -14,7 +14,7 @@ from gridpact.apps.web.member.agent import Agent, format_input, read_agent, subm
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.governance.allowance_terms import describe_allowance_terms
-from gridpact.community.views.allowances import (
+from gridpact.community.views.trading.allowances import (
     has_allowances,
     list_positions,
     read_order,

@@ -16,7 +16,7 @@ from gridpact.apps.web.data.forecast import (
 )
 from gridpact.apps.web.member.time_axis import TimeAxis
 from gridpact.apps.web.request_context import RequestContext
-from gridpact.community.views.energy.visible_days import AGE_DAYS_MAX
+from gridpact.community.views.energy_history.visible_days import AGE_DAYS_MAX
 from gridpact.core.text.formatting import NO_BREAK, get_price_unit
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import MICRO_PER_CENT, money_nano

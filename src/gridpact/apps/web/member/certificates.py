@@ -26,7 +26,7 @@ from gridpact.apps.web.member.instruction_form import (
 )
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.views.certificates import (
+from gridpact.community.views.trading.certificates import (
     CertificateAccount,
     find_first_final_day,
     has_certificates,

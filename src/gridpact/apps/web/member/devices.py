@@ -21,8 +21,8 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.trading.connections import name_meter
 from gridpact.community.trading.meters import plan_meter_key
-from gridpact.community.views.devices import comparison
-from gridpact.community.views.devices.questions import describe_differences, find_answer
+from gridpact.community.views.readings.devices import comparison
+from gridpact.community.views.readings.devices.questions import describe_differences, find_answer
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SEED_BYTES

@@ -13,7 +13,7 @@ from gridpact.apps.web.forms import Form, build_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.views.energy.member_year import read_member_year
+from gridpact.community.views.energy_history.member_year import read_member_year
 from gridpact.core.text.translation import Message
 
 _FIELDS = ("plant-kw", "battery-kwh", "yield", "cost")

@@ -35,12 +35,16 @@ from gridpact.community.invoicing.pdf import format_address, page_of
 from gridpact.community.invoicing.qr_bill import accepts_qr_bills, is_qr_iban, make_qr_bill
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.payments.other_items import read_shares
-from gridpact.community.views.anchoring import find_anchor_day, format_verify_command, read_contact
+from gridpact.community.views.backups.office_copy import require_copied
+from gridpact.community.views.billing.document_texts import translate_document
 from gridpact.community.views.books.labels import KINDS
 from gridpact.community.views.books.shares import AMOUNTS, describe_holder
-from gridpact.community.views.document_texts import translate_document
-from gridpact.community.views.meters import list_meters
-from gridpact.community.views.office_copy import require_copied
+from gridpact.community.views.governance.anchoring import (
+    find_anchor_day,
+    format_verify_command,
+    read_contact,
+)
+from gridpact.community.views.members.meters import list_meters
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.community.views.summary.documents import explain_saving
 from gridpact.core.log import get_logger

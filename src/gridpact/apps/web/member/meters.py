@@ -16,7 +16,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.meter_names import NAME_LENGTH_MAX, NameMeters
 from gridpact.community.views.energy.types import MeteredEnergy, Totals
-from gridpact.community.views.meters import Meter, list_meters
+from gridpact.community.views.members.meters import Meter, list_meters
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

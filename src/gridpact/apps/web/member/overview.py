@@ -30,7 +30,7 @@ from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.supplier_form import handle_supplier_form
-from gridpact.community.views.meters import list_meters
+from gridpact.community.views.members.meters import list_meters
 
 
 @get("/me", guards=MEMBERS_ONLY, sync_to_thread=True)

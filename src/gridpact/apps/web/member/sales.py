@@ -20,6 +20,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.actions.payments.bank import MarkDirectInvoice
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.payments.direct import read_direct_items
+from gridpact.community.views.backups.office_copy import require_copied
 from gridpact.community.views.books import sales_letter
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.sales import (
@@ -28,7 +29,6 @@ from gridpact.community.views.books.sales import (
     compute_sales_statements,
     group_by_seller,
 )
-from gridpact.community.views.office_copy import require_copied
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -27,7 +27,7 @@ from gridpact.apps.web.member.time_axis import TimeAxis
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.members.battery_reports import find_current_report
-from gridpact.community.views.batteries import has_scheduled_battery
+from gridpact.community.views.trading.batteries import has_scheduled_battery
 from gridpact.core.model import Side
 from gridpact.markets.microgrid.agents.battery_plan import read_battery_plan
 from gridpact.operations.agents.battery_planner import DAYS_MIN

@@ -16,8 +16,12 @@ from gridpact.apps.web.network.status import NodeReport, ask_node, read_status
 from gridpact.apps.web.network.stories import list_stories
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
-from gridpact.community.views.anchoring import AnchorStatus, compare_with_anchors, read_contact
-from gridpact.community.views.elections import read_election
+from gridpact.community.views.governance.anchoring import (
+    AnchorStatus,
+    compare_with_anchors,
+    read_contact,
+)
+from gridpact.community.views.governance.elections import read_election
 from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.rules.terms import is_real_market, only_shares
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.types import ActionOutcome, Result
-from gridpact.community.views.timeline_questions import list_timeline_questions
+from gridpact.community.views.corrections.questions import list_timeline_questions
 
 CORRECTIONS = "/office/corrections"
 

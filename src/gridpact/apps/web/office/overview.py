@@ -17,7 +17,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.views.books.cash_flow import shift_month
 from gridpact.community.views.energy.types import Totals, sum_by_month
-from gridpact.community.views.open_amounts import list_debts
+from gridpact.community.views.payments.open_amounts import list_debts
 from gridpact.community.views.summary.types import Saving
 
 _MEMBER_ROWS = 7

@@ -19,7 +19,7 @@ from gridpact.apps.web.office.reports import tasks as reports
 from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.readings.inbox import list_held
-from gridpact.community.views.monthly_run import is_backup
+from gridpact.community.views.billing.monthly_run import is_backup
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.errors import GridpactError
 

@@ -20,7 +20,7 @@ from gridpact.community.actions.backups.office_copy import ChooseTarget, check_c
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.readings.gaps import days_with_readings
-from gridpact.community.views.office_copy import check_target
+from gridpact.community.views.backups.office_copy import check_target
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.text.translation import Message
 

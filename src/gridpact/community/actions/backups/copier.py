@@ -22,7 +22,7 @@ from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.office import LEDGER, OFFICE, SETTINGS, is_moving
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.payments.held_files import HELD, locate_file
-from gridpact.community.views.office_copy import (
+from gridpact.community.views.backups.office_copy import (
     check_copied,
     check_damage,
     check_target,

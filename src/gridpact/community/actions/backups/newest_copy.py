@@ -11,7 +11,7 @@ from gridpact.community.actions.backups.snapshots import COUPLED
 from gridpact.community.actions.backups.takeover_keys import require_validator
 from gridpact.community.findings import build_stop
 from gridpact.community.office import KEY, LEDGER, command_line
-from gridpact.community.views.office_copy import open_store, read_partner_status
+from gridpact.community.views.backups.office_copy import open_store, read_partner_status
 from gridpact.core.errors import Problem
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started

@@ -24,7 +24,7 @@ from gridpact.community.backups.targets.types import Target, TargetError
 from gridpact.community.demo_guard import require_real
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.office import command_line
-from gridpact.community.views.office_copy import (
+from gridpact.community.views.backups.office_copy import (
     RELEASED,
     check_damage,
     check_target,

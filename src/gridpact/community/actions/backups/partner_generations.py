@@ -27,7 +27,7 @@ from gridpact.community.database.versions import DATABASE
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.office import LEDGER, SETTINGS
 from gridpact.community.settings import PROFILE_FILE
-from gridpact.community.views.office_copy import format_time, is_outgoing, open_store
+from gridpact.community.views.backups.office_copy import format_time, is_outgoing, open_store
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import temporary_folder, walk_files, written_aside
 from gridpact.node.office_copy.encryption import DamagedCopyError, read_copy

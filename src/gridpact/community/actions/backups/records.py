@@ -15,7 +15,7 @@ from pathlib import Path
 
 from gridpact.community.backups.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.office import LEDGER
-from gridpact.community.views.anchoring import ANCHORING
+from gridpact.community.views.governance.anchoring import ANCHORING
 from gridpact.node.office_copy.store import FOLDER as COPY
 from gridpact.node.storage.predecessors import PREDECESSORS
 from gridpact.node.storage.store import DATABASE as LEDGER_DATABASE

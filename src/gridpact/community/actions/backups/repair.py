@@ -16,7 +16,7 @@ from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.backups.targets.store import TargetStore, connect, name_folder
 from gridpact.community.findings import build_stop
 from gridpact.community.office import command_line
-from gridpact.community.views.office_copy import (
+from gridpact.community.views.backups.office_copy import (
     list_statuses,
     open_awaited_store,
     require_current_office,

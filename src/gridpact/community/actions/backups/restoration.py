@@ -38,7 +38,7 @@ from gridpact.community.json_lists import write_list
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, command_line
 from gridpact.community.payments.batches import RESTORED_FILES
-from gridpact.community.views.office_copy import check_target
+from gridpact.community.views.backups.office_copy import check_target
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, sync_folder, temporary_folder
 from gridpact.core.text.translation import Message

@@ -27,9 +27,9 @@ from gridpact.community.ledger.cache import LedgerCache
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.held_files import HELD
 from gridpact.community.settings import PROFILE_FILE
-from gridpact.community.views.office_copy import is_outgoing
-from gridpact.community.views.reminders import FOLDER as REMINDERS
-from gridpact.community.views.reminders import name_letter
+from gridpact.community.views.backups.office_copy import is_outgoing
+from gridpact.community.views.payments.reminders import FOLDER as REMINDERS
+from gridpact.community.views.payments.reminders import name_letter
 from gridpact.core.errors import GridpactError, InputError, StoreError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import genesis_from_json

@@ -35,7 +35,7 @@ from gridpact.community.members.directory import read_people, with_new_key, writ
 from gridpact.community.members.keys import is_key_pending, key_changes
 from gridpact.community.office import KEY, LEDGER, OFFICE, SETTINGS, Office, Task
 from gridpact.community.trading.agents import may_sign_for
-from gridpact.community.views.office_copy import RETIRED, check_target, open_store
+from gridpact.community.views.backups.office_copy import RETIRED, check_target, open_store
 from gridpact.core.errors import StoreError
 from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atomically
 from gridpact.core.text.translation import Message

@@ -9,7 +9,7 @@ from pathlib import Path
 from gridpact.community.actions.backups.office_key import open_recovery_file
 from gridpact.community.findings import build_stop
 from gridpact.community.office import KEY, LEDGER, OFFICE
-from gridpact.community.views.office_copy import open_store
+from gridpact.community.views.backups.office_copy import open_store
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.policy.office import get_deputy
 from gridpact.node.candidacy import CANDIDATE, read_candidate

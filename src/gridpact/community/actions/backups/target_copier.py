@@ -27,7 +27,7 @@ from gridpact.community.backups.targets.local_state import (
 from gridpact.community.backups.targets.store import TargetStore, connect, name_folder, name_head
 from gridpact.community.folder_lock import is_locked
 from gridpact.community.office import is_moving
-from gridpact.community.views.office_copy import (
+from gridpact.community.views.backups.office_copy import (
     RELEASED,
     identify_file,
     list_held_back,

@@ -19,7 +19,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.approvals import require_approval
 from gridpact.community.payments.ledger_balances import begin_tracking, reverse_foreign_bookings
-from gridpact.community.views.unrecorded import (
+from gridpact.community.views.backups.unrecorded import (
     REMEDIES,
     UnrecordedEntry,
     check_caught_up,

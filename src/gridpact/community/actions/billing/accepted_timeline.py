@@ -21,7 +21,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.members.timeline import Entry, get_tariffs
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
-from gridpact.community.views.timeline_questions import describe_differences
+from gridpact.community.views.corrections.questions import describe_differences
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, join_messages, verbatim
 

@@ -14,8 +14,8 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.staleness import simulate
 from gridpact.community.settings import get_status_on
-from gridpact.community.views.allowances import has_allowances
-from gridpact.community.views.certificates import has_certificates
+from gridpact.community.views.trading.allowances import has_allowances
+from gridpact.community.views.trading.certificates import has_certificates
 from gridpact.core.text.amounts import money_text
 from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.core.units import NANO_PER_CENT

@@ -18,9 +18,9 @@ from gridpact.community.billing.manual_rows import UNKNOWN_ROW
 from gridpact.community.billing.series import Series
 from gridpact.community.database.period_facts import read_period_facts
 from gridpact.community.findings import Finding, Level
+from gridpact.community.views.backups.unrecorded import list_incomplete
 from gridpact.community.views.books.input_vat import Deductions
 from gridpact.community.views.books.records import read_reductions
-from gridpact.community.views.unrecorded import list_incomplete
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 

@@ -52,10 +52,10 @@ from gridpact.community.payments.balances import dues
 from gridpact.community.payments.blocked_debits import DebitForecast
 from gridpact.community.trading.market_days import project_billing
 from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
-from gridpact.community.views.checks import check_drafts
-from gridpact.community.views.office_copy import check_copied, read_status, require_copied
+from gridpact.community.views.backups.office_copy import check_copied, read_status, require_copied
+from gridpact.community.views.billing.checks import check_drafts
+from gridpact.community.views.members.table_questions import REVERSAL_CODES
 from gridpact.community.views.questions import apply_answers, check_questions
-from gridpact.community.views.table_questions import REVERSAL_CODES
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.client.submission import runs_by_itself

@@ -35,8 +35,8 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import MARKET
 from gridpact.community.readings.staleness import describe_waiting_days, simulate
 from gridpact.community.trading.unconfirmed_days import require_confirmed
-from gridpact.community.views.correction_plan import CorrectionPlan, plan_correction
-from gridpact.community.views.timeline_questions import (
+from gridpact.community.views.corrections.plan import CorrectionPlan, plan_correction
+from gridpact.community.views.corrections.questions import (
     list_first_day_questions,
     list_open_differences,
 )

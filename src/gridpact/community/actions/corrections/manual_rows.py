@@ -18,7 +18,7 @@ from gridpact.community.database.manual_rows import (
 )
 from gridpact.community.members.directory import payer_named, read_people
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.views.repeated_corrections import (
+from gridpact.community.views.corrections.repeats import (
     check_pending_corrections,
     find_repeated,
     list_replaced,

@@ -32,7 +32,7 @@ from gridpact.community.payments.statement_balances import read_coverage
 from gridpact.community.views.books.cash_report import compute_cash_report
 from gridpact.community.views.books.cash_tables import describe_comparison
 from gridpact.community.views.books.records import read_records
-from gridpact.community.views.correction_plan import CorrectionPlan, plan_correction
+from gridpact.community.views.corrections.plan import CorrectionPlan, plan_correction
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, verbatim
 from gridpact.energy.tables.calendar import FIRST_DATE

@@ -27,7 +27,7 @@ from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.members.directory import read_people, write_people
 from gridpact.community.members.point_terms import drop_repeats
 from gridpact.community.members.timeline import list_dates
-from gridpact.community.views.timeline_questions import list_timeline_questions
+from gridpact.community.views.corrections.questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

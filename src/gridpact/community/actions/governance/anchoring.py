@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from gridpact.community.office import LEDGER, SETTINGS, is_moving
 from gridpact.community.settings import read_settings
-from gridpact.community.views.anchoring import (
+from gridpact.community.views.governance.anchoring import (
     ANCHOR_KEY,
     ANCHORING,
     CONTACT,

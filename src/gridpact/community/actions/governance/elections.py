@@ -11,7 +11,7 @@ from gridpact.community.member_types import Person
 from gridpact.community.members.directory import find_person, read_people
 from gridpact.community.office import send_with_shared_keys
 from gridpact.community.trading.agents import SUSPENDED, may_sign_for, open_author
-from gridpact.community.views.elections import ElectionReport, read_election
+from gridpact.community.views.governance.elections import ElectionReport, read_election
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.elections import Backing, BackValidator

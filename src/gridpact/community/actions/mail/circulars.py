@@ -21,8 +21,8 @@ from gridpact.community.members.circulars import (
     update_delivery,
 )
 from gridpact.community.members.directory import read_people
-from gridpact.community.views.mailings.letters import compose_circular, format_email
-from gridpact.community.views.mailings.recipients import choose_deliveries, list_current_members
+from gridpact.community.views.mail.letters import compose_circular, format_email
+from gridpact.community.views.mail.recipients import choose_deliveries, list_current_members
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.types import Action, ActionOutcome, Plan, Session, compute_digest
 from gridpact.community.json_lists import write_list
-from gridpact.community.views.news import FILE, TEXT_MAX, NewsItem, list_news
+from gridpact.community.views.mail.news import FILE, TEXT_MAX, NewsItem, list_news
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE

@@ -42,13 +42,13 @@ from gridpact.community.members.fields import (
 from gridpact.community.members.keys import key_changes
 from gridpact.community.members.mandates import read_debited_mandates, reuses_reference
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.views.change_requests import check_reverted_requests
-from gridpact.community.views.erasure import check_erasure, describe_erasures
-from gridpact.community.views.member_questions import ask_about_column, ask_about_terms
-from gridpact.community.views.office_copy import list_unerased_folders
+from gridpact.community.views.backups.office_copy import list_unerased_folders
+from gridpact.community.views.corrections.questions import list_timeline_questions
+from gridpact.community.views.members.change_requests import check_reverted_requests
+from gridpact.community.views.members.erasure import check_erasure, describe_erasures
+from gridpact.community.views.members.questions import ask_about_column, ask_about_terms
+from gridpact.community.views.members.table_questions import REVERSAL_CODES, check_reversals
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
-from gridpact.community.views.table_questions import REVERSAL_CODES, check_reversals
-from gridpact.community.views.timeline_questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 

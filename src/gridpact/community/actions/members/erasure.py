@@ -28,9 +28,9 @@ from gridpact.community.office import LEDGER, MOVE, Task
 from gridpact.community.payments.ledger_balances import require_ledger_balance
 from gridpact.community.readings.copies import erase_copies
 from gridpact.community.trading.connections import remove_bus
+from gridpact.community.views.books.period_totals import erase_period_totals
 from gridpact.community.views.energy.retained_sales import retain_sales
-from gridpact.community.views.erasure import list_days_to_end, list_obstacles
-from gridpact.community.views.period_totals import erase_period_totals
+from gridpact.community.views.members.erasure import list_days_to_end, list_obstacles
 from gridpact.core.errors import Problem
 from gridpact.ledger.accounts.erasures import NameErasure, erasure_key
 from gridpact.ledger.rules.keys import closure_key

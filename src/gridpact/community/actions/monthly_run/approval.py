@@ -29,10 +29,14 @@ from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.held_files import locate_file
 from gridpact.community.payments.manual_payouts import check_manual_payouts
-from gridpact.community.views.bank_files import check_files
-from gridpact.community.views.monthly_run import BANK_CODES, check_balance, check_bank_records
-from gridpact.community.views.office_copy import require_copied
-from gridpact.community.views.periods import State
+from gridpact.community.views.backups.office_copy import require_copied
+from gridpact.community.views.billing.monthly_run import (
+    BANK_CODES,
+    check_balance,
+    check_bank_records,
+)
+from gridpact.community.views.billing.periods import State
+from gridpact.community.views.payments.bank_files import check_files
 from gridpact.community.views.questions import check_questions
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money

@@ -15,10 +15,10 @@ from gridpact.community.invoicing import Party
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.mail.server import Mailer
 from gridpact.community.payments.balances import batches_of
-from gridpact.community.views.bank_files import check_files
-from gridpact.community.views.finances import read_finances
-from gridpact.community.views.monthly_run import NEGATIVE_BALANCE
-from gridpact.community.views.periods import State, list_open_days
+from gridpact.community.views.billing.monthly_run import NEGATIVE_BALANCE
+from gridpact.community.views.billing.periods import State, list_open_days
+from gridpact.community.views.payments.bank_files import check_files
+from gridpact.community.views.payments.finances import read_finances
 from gridpact.core.text.translation import DayRange, Message, Translator, join_messages
 
 if TYPE_CHECKING:

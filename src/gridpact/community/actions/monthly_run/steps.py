@@ -26,7 +26,7 @@ from gridpact.community.billing.run_log import Run, Step, save_run
 from gridpact.community.database.requests import select_requests
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop, list_findings, list_stops
-from gridpact.community.views.office_copy import UNCONFIRMED, check_target
+from gridpact.community.views.backups.office_copy import UNCONFIRMED, check_target
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.node.client.outages import OUTAGE_CODES

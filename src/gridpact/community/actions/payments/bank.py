@@ -49,11 +49,11 @@ from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_memb
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.payments.write_offs import list_write_offs, sum_by_member, write_off
-from gridpact.community.views.bank_files import list_earlier_files
-from gridpact.community.views.checks import check_batches, check_statements
-from gridpact.community.views.monthly_run import check_bank_records
-from gridpact.community.views.office_copy import is_copy_required, require_latest_records
-from gridpact.community.views.table_questions import REVERSAL_CODES, check_restored_accounts
+from gridpact.community.views.backups.office_copy import is_copy_required, require_latest_records
+from gridpact.community.views.billing.checks import check_batches, check_statements
+from gridpact.community.views.billing.monthly_run import check_bank_records
+from gridpact.community.views.members.table_questions import REVERSAL_CODES, check_restored_accounts
+from gridpact.community.views.payments.bank_files import list_earlier_files
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT

@@ -26,7 +26,7 @@ from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
 from gridpact.community.views.books.records import Records
-from gridpact.community.views.reminders import FOLDER, list_overdue, path_of
+from gridpact.community.views.payments.reminders import FOLDER, list_overdue, path_of
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Translator
 

@@ -24,10 +24,16 @@ from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import read_coverage
+from gridpact.community.views.backups.office_copy import REMINDERS, is_copy_required, require_copied
+from gridpact.community.views.billing.checks import check_statements
 from gridpact.community.views.books.records import Records, read_records
-from gridpact.community.views.checks import check_statements
-from gridpact.community.views.office_copy import REMINDERS, is_copy_required, require_copied
-from gridpact.community.views.reminders import DAYS, DAYS_MAX, Reason, list_overdue, plan_reminders
+from gridpact.community.views.payments.reminders import (
+    DAYS,
+    DAYS_MAX,
+    Reason,
+    list_overdue,
+    plan_reminders,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -31,7 +31,7 @@ from gridpact.community.payments.statement_balances import list_discrepancies
 from gridpact.community.readings.formats import forget_format
 from gridpact.community.readings.gaps import describe_waiting
 from gridpact.community.readings.inbox import MIN_AGE_S, reject_file
-from gridpact.community.views.checks import check_statements
+from gridpact.community.views.billing.checks import check_statements
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.backups.targets.local_state import FOLDER as TARGET_COPY
 from gridpact.community.creation import require_empty
 from gridpact.community.office import LEDGER
-from gridpact.community.views.anchoring import ANCHORING
+from gridpact.community.views.governance.anchoring import ANCHORING
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_durably, written_aside
 from gridpact.node.verification.backup import copy_ledger

@@ -15,7 +15,7 @@ from gridpact.community.members.battery_reports import (
     extend_battery_history,
     save_battery_report,
 )
-from gridpact.community.views.batteries import has_scheduled_battery
+from gridpact.community.views.trading.batteries import has_scheduled_battery
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.operations.agents.battery import BatteryReport

@@ -20,8 +20,8 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import read_owners, read_settlements
 from gridpact.community.payments.other_items import list_balances
 from gridpact.community.settings import get_status_on
+from gridpact.community.views.backups.unrecorded import list_incomplete, list_unrecorded
 from gridpact.community.views.books.reverse_charge import derive_postings
-from gridpact.community.views.unrecorded import list_incomplete, list_unrecorded
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -6,10 +6,10 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.journal import Account
+from gridpact.community.views.backups.unrecorded import describe_unknown_rows
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.cash_tables import describe_cash_report
 from gridpact.community.views.books.tables import Cell, Cents, Table
-from gridpact.community.views.unrecorded import describe_unknown_rows
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
 

@@ -31,7 +31,12 @@ from gridpact.community.actions.settings.settings_file import (
 from gridpact.community.actions.succession.rehearsal import make_copy
 from gridpact.community.office import Office
 from gridpact.community.settings import read_settings
-from gridpact.community.views.anchoring import ANCHOR_KEY, ANCHORING, CONTACT, check_anchors
+from gridpact.community.views.governance.anchoring import (
+    ANCHOR_KEY,
+    ANCHORING,
+    CONTACT,
+    check_anchors,
+)
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.files import OWNER_ONLY, write_atomically
@@ -210,7 +215,9 @@ def test_a_rewrite_is_found_until_the_parent_accepts_it_as_a_restore(
     run("community", "close", folder, PERIOD, *DATED)
     assert not audit(rewritten, parent.address)["ok"]  # It lacks the anchored blocks.
     with monkeypatch.context() as patch:  # A validator would fetch them from its partners.
-        patch.setattr("gridpact.community.views.anchoring.runs_by_itself", lambda _: True)
+        patch.setattr(
+            "gridpact.community.views.governance.anchoring.runs_by_itself", lambda _: True
+        )
         assert json.loads(call("anchor", rewritten, "--json").out)["state"] == "catching_up"
         assert call("parent", "request", rewritten, "-o", tmp_path / "request").code == 2
         run("parent", "request", rewritten, "-o", tmp_path / "request", "--discard-anchors")

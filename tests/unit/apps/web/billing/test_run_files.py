@@ -37,7 +37,7 @@ from gridpact.community.billing.run_log import read_runs
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import batches_of
-from gridpact.community.views.bank_files import check_files
+from gridpact.community.views.payments.bank_files import check_files
 
 FILES = "/office/payments/files"
 

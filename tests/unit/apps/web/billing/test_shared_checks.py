@@ -33,7 +33,7 @@ from gridpact.community.database.doubtful_columns import save_doubtful_columns
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import batches_of, entries_of
-from gridpact.community.views.held_documents import find_hidden
+from gridpact.community.views.backups.held_documents import find_hidden
 
 RUN = f"/office/closing/{JUNE}/run"
 

@@ -19,7 +19,7 @@ from gridpact.apps.cli import app
 from gridpact.community.actions.backups.records import stamp_records
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.views.trial import assume_billed, compare_totals
+from gridpact.community.views.billing.trial import assume_billed, compare_totals
 from gridpact.core.errors import InputError
 
 PERIOD = "2026-11"

@@ -7,7 +7,7 @@ from tests.support.community_folder import FIRST, day_file, month, new_office, t
 from tests.unit.apps.web.office_client import clicking
 
 from gridpact.apps.web.data.forecast import forecast
-from gridpact.community.views.energy import service
+from gridpact.community.views.energy_history import service
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ from tests.unit.apps.web.office_client import clicking, ended, words_of
 from gridpact.apps.web import passwords
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.office.launch import invitations
-from gridpact.community.views.mailings.letters import Link
+from gridpact.community.views.mail.letters import Link
 from gridpact.core.units import SECONDS_PER_DAY
 
 PAGE = "/office/launch/invitations"

@@ -21,7 +21,7 @@ from gridpact.community.members.circulars import read_circulars
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.preferences import Preferences, save_preferences
 from gridpact.community.office import Office
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.export import export_member
 
 PAGE = "/office/launch/letters"
 LETTER = {"subject": "Meeting #1 <b>", "text": 'On {day} at "7".\r\n\r\n$x$ #panic()\r\nAda'}

@@ -26,10 +26,10 @@ from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.backups.restore import confirm_restore
 from gridpact.community.office import Office
+from gridpact.community.views.books.period_totals import erase_period_totals, list_own_totals
 from gridpact.community.views.energy.day_table import DayTable
 from gridpact.community.views.energy.member_sums import sum_period
-from gridpact.community.views.news import list_news
-from gridpact.community.views.period_totals import erase_period_totals, list_own_totals
+from gridpact.community.views.mail.news import list_news
 
 POINTS = [f"AT{number:031}" for number in range(1, 9)]
 

@@ -9,8 +9,8 @@ from tests.support.community_folder import ADA, BEN, SUN, day_file, new_office, 
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
-from gridpact.community.views.energy import member_year
 from gridpact.community.views.energy.builder import Builder
+from gridpact.community.views.energy_history import member_year
 
 TABLE = f"Name;Zählpunkt;Richtung\nAda;{ADA};Verbrauch\nAda;{SUN};Erzeugung\nBen;{BEN};Verbrauch\n"
 DAYS = [date(2026, 11, number) for number in (3, 4, 5, 6)]

@@ -26,8 +26,8 @@ from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
 from gridpact.community.payments.write_offs import write_off
+from gridpact.community.views.proofs.verification import verify_document
 from gridpact.community.views.snapshot import CommunitySource
-from gridpact.community.views.verification import verify_document
 from gridpact.ledger.kernel.proofs import ProofError
 
 IBAN = "AT483200000012345864"

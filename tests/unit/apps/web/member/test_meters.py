@@ -30,7 +30,7 @@ from gridpact.community.actions.requests import Request
 from gridpact.community.actions.types import Session
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.office import Office
-from gridpact.community.views.energy.service import History
+from gridpact.community.views.energy_history.service import History
 from gridpact.core.errors import InputError
 
 ROWS = (f"1;Ada Moser;{ADA};Verbrauch", f"1;Ada Moser;{BEN};Verbrauch", f"2;Sun;{SUN};Erzeugung")

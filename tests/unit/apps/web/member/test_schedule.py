@@ -28,7 +28,7 @@ from gridpact.community.members.battery_reports import (
 )
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET, Office
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.export import export_member
 from gridpact.ledger.rules.grid_limits import list_limits
 from gridpact.markets.microgrid.agents.battery_plan import read_battery_plan
 from gridpact.node.signer.keyfile import SigningKey

@@ -8,7 +8,7 @@ from tests.support import trading_community
 from tests.support.community_folder import ADA, BEN, KEY, SUN, day_file, join, take, unlock
 from tests.unit.apps.web.members.conftest import list_invalid_fields, submit
 from tests.unit.apps.web.office_client import clicking, send_files, words_of
-from tests.unit.community.views.test_checks import write_statement
+from tests.unit.community.views.billing.test_checks import write_statement
 
 from gridpact.apps.web.office.members import listing
 from gridpact.community.actions.payments.bookings import book

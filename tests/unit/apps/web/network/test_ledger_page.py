@@ -15,7 +15,7 @@ from gridpact.apps.web.network.readings import read_reading_days
 from gridpact.apps.web.network.topics import Subject, read_topic
 from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER
-from gridpact.community.views.anchoring import AnchorStatus, Contact
+from gridpact.community.views.governance.anchoring import AnchorStatus, Contact
 from gridpact.consensus.pbft.certificates import proof_bytes
 from gridpact.consensus.pbft.messages import Certificate, Proof
 from gridpact.consensus.sdbft.certificates import certificate_bytes

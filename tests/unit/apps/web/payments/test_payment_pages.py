@@ -15,7 +15,7 @@ from tests.support.sepa_office import BEN_IBAN, Run, book_entries, close_month, 
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 from tests.unit.apps.web.payments.conftest import TODAY, read_journal, sum_account, write_statement
 from tests.unit.community.banking.test_sepa import checked
-from tests.unit.community.views.test_checks import load
+from tests.unit.community.views.billing.test_checks import load
 
 from gridpact.apps.web.office.payments import listing
 from gridpact.community.actions.billing.issuance.close import end_days

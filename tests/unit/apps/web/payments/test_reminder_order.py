@@ -8,7 +8,7 @@ from tests.support.sepa_office import ADA_IBAN, Run, configure, edit_members
 from tests.unit.apps.web.office_client import clicking
 from tests.unit.apps.web.payments.conftest import TODAY
 from tests.unit.apps.web.payments.test_payment_pages import PATH, REMINDERS, find_letters
-from tests.unit.community.views.test_checks import NEW_IBAN, load
+from tests.unit.community.views.billing.test_checks import NEW_IBAN, load
 
 from gridpact.apps.web.office.payments.tasks import list_tasks
 from gridpact.community.actions.execution import perform

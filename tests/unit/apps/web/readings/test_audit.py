@@ -34,7 +34,7 @@ from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.billing.day_endings import plan_endings
 from gridpact.community.office import Office
 from gridpact.community.readings.formats import remember_formats
-from gridpact.community.views.readings_audit.files import audit_readings
+from gridpact.community.views.readings.audit.files import audit_readings
 from gridpact.energy.metering.profile import ColumnRule
 from gridpact.energy.metering.profile import Role as Quantity
 from gridpact.ledger.rules.transactions import Kind

@@ -24,8 +24,8 @@ from gridpact.community.ledger_days import settled_day, settled_grid_prices, set
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import CONTRACTS, Settings, example
 from gridpact.community.trading.terms import KEYS, format_terms
-from gridpact.community.views.corrections import list_waiting_rows
-from gridpact.community.views.timeline_questions import list_open_differences
+from gridpact.community.views.corrections.pending import list_waiting_rows
+from gridpact.community.views.corrections.questions import list_open_differences
 from gridpact.node.signer.keyfile import new_key
 
 PATH, DECEMBER, JANUARY = "/office/settings", date(2026, 12, 1), date(2027, 1, 1)

@@ -42,8 +42,8 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.payments.balances import dues
 from gridpact.community.trading.agents import may_sign_for, open_author
-from gridpact.community.views.bank_files import list_earlier_files
-from gridpact.community.views.office_copy import list_held_back, open_store, read_status
+from gridpact.community.views.backups.office_copy import list_held_back, open_store, read_status
+from gridpact.community.views.payments.bank_files import list_earlier_files
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import SlotOrders
 from gridpact.ledger.rules.keys import position_key

@@ -25,7 +25,7 @@ from gridpact.community.database.versions import DATABASE
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.trading.agents import may_sign_for
-from gridpact.community.views.office_copy import open_store, read_partner_status
+from gridpact.community.views.backups.office_copy import open_store, read_partner_status
 from gridpact.core.errors import StoreError
 from gridpact.core.files import walk_files
 from gridpact.node.office_copy.encryption import CopyWriter, seal_box

@@ -36,7 +36,7 @@ from gridpact.community.backups.targets.folder import FolderStorage
 from gridpact.community.backups.targets.store import TargetStore
 from gridpact.community.backups.targets.types import Target, TargetError
 from gridpact.community.office import KEY, Office
-from gridpact.community.views.office_copy import UNCONFIRMED, require_copied
+from gridpact.community.views.backups.office_copy import UNCONFIRMED, require_copied
 from gridpact.core.errors import StoreError
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import unlock

@@ -42,15 +42,15 @@ from gridpact.community.invoicing.labels import summarize
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.members.directory import read_people
-from gridpact.community.views.correction_plan import plan_correction
-from gridpact.community.views.corrections import list_waiting_rows
-from gridpact.community.views.document_texts import translate_document
-from gridpact.community.views.member_export import export_member
-from gridpact.community.views.timeline_questions import (
+from gridpact.community.views.billing.document_texts import translate_document
+from gridpact.community.views.corrections.pending import list_waiting_rows
+from gridpact.community.views.corrections.plan import plan_correction
+from gridpact.community.views.corrections.questions import (
     list_open_differences,
     list_timeline_questions,
     list_undated_changes,
 )
+from gridpact.community.views.members.export import export_member
 from gridpact.core.model import LineKind
 from gridpact.core.text.translation import Translator
 

@@ -37,8 +37,8 @@ from gridpact.community.views.books.entries import Category
 from gridpact.community.views.books.records import read_records
 from gridpact.community.views.books.result import compute_result
 from gridpact.community.views.books.statements import compute_producer_statements
-from gridpact.community.views.corrections import list_differences, list_waiting_rows
-from gridpact.community.views.erasure import list_obstacles
+from gridpact.community.views.corrections.pending import list_differences, list_waiting_rows
+from gridpact.community.views.members.erasure import list_obstacles
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Translator
 from gridpact.core.units import NANO_PER_CENT

@@ -18,7 +18,7 @@ from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.office import Office
-from gridpact.community.views.corrections import list_waiting_rows
+from gridpact.community.views.corrections.pending import list_waiting_rows
 from gridpact.core.errors import InputError
 
 NOVEMBER = "2026-11"

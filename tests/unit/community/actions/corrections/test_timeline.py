@@ -25,7 +25,7 @@ from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.database.answers import read_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.office import SETTINGS, Office
-from gridpact.community.views.timeline_questions import (
+from gridpact.community.views.corrections.questions import (
     list_open_differences,
     list_timeline_questions,
 )
@@ -213,7 +213,7 @@ def test_one_question_covers_all_periods_and_facts_with_their_amounts(books):
 
 @pytest.mark.parametrize(("limit", "has_amount"), [(3 * 61, True), (3 * 61 - 1, False)])
 def test_a_large_correction_is_asked_without_its_amount(books, monkeypatch, limit, has_amount):
-    monkeypatch.setattr("gridpact.community.views.timeline_questions._MEMBER_DAYS_MAX", limit)
+    monkeypatch.setattr("gridpact.community.views.corrections.questions._MEMBER_DAYS_MAX", limit)
     [question] = list_timeline_questions(edit_settings(books.office, shared="{2026-01-01 = 17}"))
     assert ("amount" in question.finding.values) == has_amount
 

@@ -33,7 +33,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.members.preferences import Preferences, read_preferences
 from gridpact.community.members.side_tables import SELF_SERVICE_FILE
 from gridpact.community.office import Office
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.export import export_member
 from gridpact.core.errors import InputError
 
 TABLE = f"{sepa_office.TABLE}\n1;Ada Moser;AT5;Verbrauch;01.08.2026;;{ADA_IBAN};M-1;10.01.2026"

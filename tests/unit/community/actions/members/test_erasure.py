@@ -24,7 +24,7 @@ from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.inbox import reject_file
 from gridpact.community.readings.meter_files import PointFinder
 from gridpact.community.readings.operator_points import OperatorPoints, keep_points, latest_points
-from gridpact.community.views.erasure import describe_erasures
+from gridpact.community.views.members.erasure import describe_erasures
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.reader import read_with_gaps
 from gridpact.energy.metering.types import ReadOptions

@@ -24,8 +24,8 @@ from gridpact.community.eda.requests import ZONE
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.readings.inbox import describe_held_days, list_held
-from gridpact.community.views.eda import check_points, list_messages
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.export import export_member
+from gridpact.community.views.readings.eda import check_points, list_messages
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange
 

@@ -21,7 +21,7 @@ from gridpact.community.actions.succession import move as steps
 from gridpact.community.actions.succession.parts import divide_entries
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, LEDGER, MOVE, OFFICE, Office, is_moving
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.export import export_member
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Verdict
 from gridpact.core.registry import MARKETS

@@ -12,7 +12,7 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.billing.issue_log import read_bills, read_closed_bills
 from gridpact.community.office import Office
-from gridpact.community.views.verification import verify_document
+from gridpact.community.views.proofs.verification import verify_document
 
 FIRST_DAY = date(2024, 10, 31)
 MOVE = ("--market", "auction", "--start", FIRST_DAY, "--slot-minutes", 60, "--term", "wait=1h")

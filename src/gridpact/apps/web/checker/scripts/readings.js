@@ -1,4 +1,4 @@
-// Who vouches for a document's readings: `gridpact.community.views.proved_readings` in a browser.
+// Who vouches for a document's readings: `gridpact.community.views.proofs.readings` in a browser.
 
 import { must } from "./refusal.js";
 import { decode, listOf, struct, text } from "./wire.js";

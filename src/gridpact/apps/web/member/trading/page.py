@@ -30,7 +30,7 @@ from gridpact.apps.web.member.trading.vote import describe_vote, save_vote
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.standing import describe_own_standing
-from gridpact.community.views.standing import has_standings
+from gridpact.community.views.trading.standing import has_standings
 from gridpact.core.model import Side
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.device_limits import get_rating

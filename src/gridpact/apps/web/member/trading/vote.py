@@ -13,7 +13,12 @@ from gridpact.apps.web.member.access import find_last_day, require_person
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.governance.elections import CastVote, find_obstacle
 from gridpact.community.members.keys import holds_own_key
-from gridpact.community.views.elections import ElectionReport, Vote, read_election, read_vote
+from gridpact.community.views.governance.elections import (
+    ElectionReport,
+    Vote,
+    read_election,
+    read_vote,
+)
 from gridpact.core.errors import GridpactError
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

@@ -6,8 +6,8 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.office.billing.price_chart import draw_price
-from gridpact.community.views.corrected_totals import sum_periods
-from gridpact.community.views.value_changes import list_value_changes, name_days
+from gridpact.community.views.corrections.totals import sum_periods
+from gridpact.community.views.corrections.value_changes import list_value_changes, name_days
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from gridpact.apps.web.charts.plot import Plot
     from gridpact.community.billing.drafts import Kind
     from gridpact.community.office import Office
-    from gridpact.community.views.corrected_totals import PeriodTotal
-    from gridpact.community.views.correction_plan import CorrectionPlan
-    from gridpact.community.views.value_changes import ValueChange
+    from gridpact.community.views.corrections.plan import CorrectionPlan
+    from gridpact.community.views.corrections.totals import PeriodTotal
+    from gridpact.community.views.corrections.value_changes import ValueChange
     from gridpact.core.text.translation import Parameter, Translator
 
 

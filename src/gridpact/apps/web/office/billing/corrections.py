@@ -28,10 +28,10 @@ from gridpact.community.actions.corrections.timeline import SetFirstDay
 from gridpact.community.facts.differences import find_differences
 from gridpact.community.governance.fee_checks import check_fees
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.views.correction_plan import plan_correction
-from gridpact.community.views.corrections import list_differences, list_waiting_rows
-from gridpact.community.views.timeline_questions import ENDED_DAYS_ONLY, list_open_differences
-from gridpact.community.views.value_changes import list_value_changes
+from gridpact.community.views.corrections.pending import list_differences, list_waiting_rows
+from gridpact.community.views.corrections.plan import plan_correction
+from gridpact.community.views.corrections.questions import ENDED_DAYS_ONLY, list_open_differences
+from gridpact.community.views.corrections.value_changes import list_value_changes
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
 
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from gridpact.community.actions.types import ActionOutcome
     from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office
-    from gridpact.community.views.value_changes import ValueChange
+    from gridpact.community.views.corrections.value_changes import ValueChange
 
 _AMOUNT = "net:"
 """The prefix of the fields for the amounts that a person has to calculate."""

@@ -25,9 +25,9 @@ from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.billing.mail import by_hand, letters_of
-from gridpact.community.views.office_copy import require_copied
-from gridpact.community.views.open_amounts import list_debts
-from gridpact.community.views.periods import State
+from gridpact.community.views.backups.office_copy import require_copied
+from gridpact.community.views.billing.periods import State
+from gridpact.community.views.payments.open_amounts import list_debts
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -10,7 +10,7 @@ from gridpact.apps.web.office.settings.community_fields import OWN_VAT_STATUSES
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.facts.kinds import get_kind
 from gridpact.community.readings.day_prices import first_unbilled_day
-from gridpact.community.views.timeline_questions import list_undated_changes
+from gridpact.community.views.corrections.questions import list_undated_changes
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.members.timeline import Entry
     from gridpact.community.office import Office
-    from gridpact.community.views.timeline_questions import Steps
+    from gridpact.community.views.corrections.questions import Steps
 
 
 class FirstDayRow(NamedTuple):

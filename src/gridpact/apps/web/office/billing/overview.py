@@ -16,7 +16,7 @@ from gridpact.community.readings.quality import describe_preliminary
 from gridpact.community.trading.market_days import explain_open_days
 from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days
 from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
-from gridpact.community.views.periods import State, list_open_days
+from gridpact.community.views.billing.periods import State, list_open_days
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

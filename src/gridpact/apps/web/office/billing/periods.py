@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.office.run_link import locate_run
 from gridpact.community.actions.billing.issuance.readiness import check_readiness
-from gridpact.community.views.periods import State, find_state, list_period_names
+from gridpact.community.views.billing.periods import State, find_state, list_period_names
 from gridpact.core.text.translation import DayRange
 
 if TYPE_CHECKING:

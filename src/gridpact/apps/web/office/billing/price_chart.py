@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from gridpact.community.settings import Settings
-    from gridpact.community.views.value_changes import ValueChange
+    from gridpact.community.views.corrections.value_changes import ValueChange
     from gridpact.core.text.translation import Translator
 
 _DAY = timedelta(days=1)

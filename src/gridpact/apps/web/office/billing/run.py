@@ -37,9 +37,13 @@ from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.billing.run_log import read_runs
 from gridpact.community.findings import Level
 from gridpact.community.payments.held_files import locate_file
-from gridpact.community.views.bank_files import list_missed_payments
-from gridpact.community.views.monthly_run import BANK_CODES, find_current_period, list_open_periods
-from gridpact.community.views.periods import State
+from gridpact.community.views.billing.monthly_run import (
+    BANK_CODES,
+    find_current_period,
+    list_open_periods,
+)
+from gridpact.community.views.billing.periods import State
+from gridpact.community.views.payments.bank_files import list_missed_payments
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:

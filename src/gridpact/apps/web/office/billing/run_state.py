@@ -23,10 +23,10 @@ from gridpact.community.billing.run_log import Run, read_runs
 from gridpact.community.findings import Finding, Level
 from gridpact.community.members.change_requests import list_pending_requests
 from gridpact.community.readings.inbox import list_held
-from gridpact.community.views.checks import check_batches
-from gridpact.community.views.monthly_run import check_bank_records
-from gridpact.community.views.office_copy import describe_state, list_held_back
-from gridpact.community.views.periods import find_state
+from gridpact.community.views.backups.office_copy import describe_state, list_held_back
+from gridpact.community.views.billing.checks import check_batches
+from gridpact.community.views.billing.monthly_run import check_bank_records
+from gridpact.community.views.billing.periods import find_state
 from gridpact.core.errors import InputError
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from gridpact.apps.web.folder import MarketFolder
     from gridpact.community.payments.balances import Due
-    from gridpact.community.views.finances import Finances
+    from gridpact.community.views.payments.finances import Finances
     from gridpact.community.views.snapshot import Snapshot
     from gridpact.core.text.translation import Message
 

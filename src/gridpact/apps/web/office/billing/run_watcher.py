@@ -33,8 +33,8 @@ from gridpact.community.billing.run_log import Run, read_runs
 from gridpact.community.invoicing import Party
 from gridpact.community.mail.server import Mailer, address_of
 from gridpact.community.payments.approval_summaries import read_requests
-from gridpact.community.views.monthly_run import is_backup, list_open_periods
-from gridpact.community.views.periods import State
+from gridpact.community.views.billing.monthly_run import is_backup, list_open_periods
+from gridpact.community.views.billing.periods import State
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.log import get_logger
 

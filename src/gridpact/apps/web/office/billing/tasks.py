@@ -10,12 +10,12 @@ from gridpact.apps.web.office.billing.unrecorded import UNRECORDED
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.billing.mail import by_hand, letters_of
 from gridpact.community.billing.run_log import read_runs
-from gridpact.community.views.periods import State
-from gridpact.community.views.unrecorded import (
+from gridpact.community.views.backups.unrecorded import (
     describe_unknown_rows,
     list_incomplete,
     list_unrecorded,
 )
+from gridpact.community.views.billing.periods import State
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing.documents import ClosePeriod
-from gridpact.community.views.trial import assume_billed, compare_totals
+from gridpact.community.views.billing.trial import assume_billed, compare_totals
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange
 

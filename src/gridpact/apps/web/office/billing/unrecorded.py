@@ -16,7 +16,7 @@ from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.backups.unrecorded import RecoverDocuments, ReverseEntries
-from gridpact.community.views import unrecorded as view
+from gridpact.community.views.backups import unrecorded as view
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

@@ -27,6 +27,7 @@ from gridpact.community.actions.backups.schedule import (
 )
 from gridpact.community.actions.settings.launch import SwitchLaunchReminder, record_address_test
 from gridpact.community.backups.targets.local_state import read_target_status
+from gridpact.community.views.backups.office_copy import describe_state
 from gridpact.community.views.launch import (
     AddressTest,
     has_legal_notice,
@@ -35,7 +36,6 @@ from gridpact.community.views.launch import (
     read_address_test,
     read_legal_details,
 )
-from gridpact.community.views.office_copy import describe_state
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message

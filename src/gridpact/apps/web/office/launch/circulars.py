@@ -21,8 +21,8 @@ from gridpact.community.actions.mail.circulars import (
 )
 from gridpact.community.member_types import Person
 from gridpact.community.members.circulars import Circular, find_circular, read_circulars
-from gridpact.community.views.mailings.letters import compose_circular, format_email, write_letters
-from gridpact.community.views.mailings.recipients import ON_PAPER
+from gridpact.community.views.mail.letters import compose_circular, format_email, write_letters
+from gridpact.community.views.mail.recipients import ON_PAPER
 from gridpact.core.errors import InputError
 
 LETTERS = f"{PATH}/letters"

@@ -24,7 +24,7 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.mail.server import Mailer, address_of
-from gridpact.community.views.mailings.letters import (
+from gridpact.community.views.mail.letters import (
     MemberLetter,
     compose_invitation,
     format_email,

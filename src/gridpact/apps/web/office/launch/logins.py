@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 from gridpact.apps.web.accounts import AccountState, Role
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.member_types import Person
-from gridpact.community.views.mailings.recipients import list_current_members
+from gridpact.community.views.mail.recipients import list_current_members
 from gridpact.core.text.translation import Message
 
 State = Literal["uninvited", "expired", "invited", "active"]

@@ -14,7 +14,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.banking.sepa_rules import MANDATE_LIFETIME
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.payments.other_items import read_opening_balances
-from gridpact.community.views.member_questions import ask_about_terms
+from gridpact.community.views.members.questions import ask_about_terms
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import DayRange, Message, join_names
 from gridpact.energy.tables.calendar import days_between

@@ -28,9 +28,9 @@ from gridpact.community.members.requested_values import KIND_LABELS
 from gridpact.community.views.books.invoice_list import list_invoices
 from gridpact.community.views.books.labels import KINDS, STATES, name_row
 from gridpact.community.views.books.statements import compute_account_statements
-from gridpact.community.views.eda import read_point_states
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
-from gridpact.community.views.finances import read_finances
+from gridpact.community.views.payments.finances import read_finances
+from gridpact.community.views.readings.eda import read_point_states
 from gridpact.core.text.translation import Energy, Message, Translator
 from gridpact.core.units import WH_PER_KWH
 from gridpact.energy.tables.calendar import LAST_DATE

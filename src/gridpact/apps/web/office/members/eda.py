@@ -14,7 +14,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.readings.eda import Process, SendEdaRequest
 from gridpact.community.eda.requests import derive_request_id
-from gridpact.community.views.eda import check_points, list_messages
+from gridpact.community.views.readings.eda import check_points, list_messages
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -34,7 +34,7 @@ from gridpact.community.members.fields import (
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.community.readings.day_prices import first_unbilled_day
-from gridpact.community.views.member_table import get_hints
+from gridpact.community.views.members.table import get_hints
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE

@@ -19,8 +19,8 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.edits import EraseMember
 from gridpact.community.actions.members.erasure import Erasure
 from gridpact.community.actions.types import ActionOutcome
-from gridpact.community.views.erasure import list_obstacles
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.erasure import list_obstacles
+from gridpact.community.views.members.export import export_member
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.seats import get_seats
 

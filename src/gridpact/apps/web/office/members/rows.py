@@ -15,10 +15,10 @@ from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.member_types import Member, Person
 from gridpact.community.members.sites import Site
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.views.completeness import assess_days
 from gridpact.community.views.energy.types import Totals
-from gridpact.community.views.finances import read_finances
-from gridpact.community.views.open_amounts import OpenAmount
+from gridpact.community.views.payments.finances import read_finances
+from gridpact.community.views.payments.open_amounts import OpenAmount
+from gridpact.community.views.readings.completeness import assess_days
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 

@@ -9,7 +9,7 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.standing import choose_period, describe_standing
-from gridpact.community.views.standing import (
+from gridpact.community.views.trading.standing import (
     read_standing,
 )
 

@@ -23,8 +23,8 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person
-from gridpact.community.views.member_table import tabulate_members, write_csv, write_workbook
-from gridpact.community.views.table_columns import list_columns, list_fields
+from gridpact.community.views.members.table import tabulate_members, write_csv, write_workbook
+from gridpact.community.views.members.table_columns import list_columns, list_fields
 from gridpact.core.errors import InputError
 
 _XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"

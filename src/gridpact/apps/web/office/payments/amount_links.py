@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from urllib.parse import quote
 
-from gridpact.community.views.open_amounts import OpenAmount, State
+from gridpact.community.views.payments.open_amounts import OpenAmount, State
 from gridpact.core.text.translation import Message
 
 PATH = "/office/payments"

@@ -28,7 +28,7 @@ from gridpact.community.actions.payments.bank import (
 )
 from gridpact.community.payments.bad_debts import describe_late_payment
 from gridpact.community.payments.write_offs import describe_unpaid_share
-from gridpact.community.views.open_amounts import OpenAmount, sum_by_reference
+from gridpact.community.views.payments.open_amounts import OpenAmount, sum_by_reference
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.database.bank import Entry
     from gridpact.community.views.books.entries import EntryRow
-    from gridpact.community.views.finances import Finances, Subject
+    from gridpact.community.views.payments.finances import Finances, Subject
 
 Group = Literal["unmatched", "members", "other", "excluded"]
 _OTHER_LABELS = {

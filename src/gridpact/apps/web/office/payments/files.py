@@ -31,11 +31,11 @@ from gridpact.community.payments.batches import find_batches
 from gridpact.community.payments.debit_history import UNKNOWN_REASON
 from gridpact.community.payments.held_files import list_bank_files, locate_file
 from gridpact.community.payments.unexecuted import count_unexecuted
-from gridpact.community.views.bank_files import FILE_RESTORED, check_files
-from gridpact.community.views.checks import check_batches
-from gridpact.community.views.finances import Finances
-from gridpact.community.views.monthly_run import check_bank_records, is_backup
-from gridpact.community.views.office_copy import list_held_back, require_copied
+from gridpact.community.views.backups.office_copy import list_held_back, require_copied
+from gridpact.community.views.billing.checks import check_batches
+from gridpact.community.views.billing.monthly_run import check_bank_records, is_backup
+from gridpact.community.views.payments.bank_files import FILE_RESTORED, check_files
+from gridpact.community.views.payments.finances import Finances
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

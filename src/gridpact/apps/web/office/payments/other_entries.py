@@ -15,7 +15,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context, get_finan
 from gridpact.community.actions.books.entries import AddCashEntry
 from gridpact.community.views.books.entries import Category, EntryRow
 from gridpact.community.views.books.records import charges_vat
-from gridpact.community.views.finances import Finances
+from gridpact.community.views.payments.finances import Finances
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE

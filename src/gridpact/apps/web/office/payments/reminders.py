@@ -30,11 +30,11 @@ from gridpact.community.actions.payments.reminders import (
 from gridpact.community.actions.types import Progress
 from gridpact.community.billing.mail import list_paper_members
 from gridpact.community.mail.server import address_of
+from gridpact.community.views.backups.office_copy import require_copied
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
 from gridpact.community.views.books.pdf import write_pdf
-from gridpact.community.views.finances import Finances
-from gridpact.community.views.office_copy import require_copied
-from gridpact.community.views.reminders import (
+from gridpact.community.views.payments.finances import Finances
+from gridpact.community.views.payments.reminders import (
     DAYS,
     DAYS_MAX,
     path_of,

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.banking import BankRow, Batch, OpenItem
     from gridpact.community.database.bank import Entry
-    from gridpact.community.views.finances import Finances
+    from gridpact.community.views.payments.finances import Finances
 
 ITEMS_SHOWN, ACCOUNTS_SHOWN = 15, 3
 _ID_PREFIX_MIN = 6

@@ -10,8 +10,8 @@ from gridpact.apps.web.office.tasks import Task
 from gridpact.community.actions.payments.reminders import describe_extent
 from gridpact.community.billing.run_log import Run, read_runs
 from gridpact.community.payments.debit_history import UNKNOWN_REASON
-from gridpact.community.views.bank_files import check_files, list_missed_payments
-from gridpact.community.views.finances import Finances, read_finances
+from gridpact.community.views.payments.bank_files import check_files, list_missed_payments
+from gridpact.community.views.payments.finances import Finances, read_finances
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from calendar import monthrange
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.community.views.completeness import (
+from gridpact.community.views.readings.completeness import (
     DayCoverage,
     assess_days,
     group_incomplete_days,

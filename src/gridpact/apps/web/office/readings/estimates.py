@@ -17,7 +17,7 @@ from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.readings.imports.gap_filling import GapFilling
 from gridpact.community.actions.readings.meter_files import FillGaps
 from gridpact.community.actions.types import Plan
-from gridpact.community.views.completeness import assess_days
+from gridpact.community.views.readings.completeness import assess_days
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

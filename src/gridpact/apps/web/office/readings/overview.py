@@ -28,7 +28,7 @@ from gridpact.community.trading.unconfirmed_days import (
     list_unconfirmed_days,
 )
 from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
-from gridpact.community.views.completeness import Meter, find_first_day
+from gridpact.community.views.readings.completeness import Meter, find_first_day
 from gridpact.core.text.translation import DayRange
 
 if TYPE_CHECKING:

@@ -16,8 +16,8 @@ from gridpact.community.trading.unconfirmed_days import (
     list_unconfirmed_days,
 )
 from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
-from gridpact.community.views.completeness import assess_days, find_first_day
-from gridpact.community.views.eda import check_points
+from gridpact.community.views.readings.completeness import assess_days, find_first_day
+from gridpact.community.views.readings.eda import check_points
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

@@ -13,7 +13,7 @@ from gridpact.core.text.translation import Message
 if TYPE_CHECKING:
     from datetime import date
 
-    from gridpact.community.views.finances import Finances
+    from gridpact.community.views.payments.finances import Finances
     from gridpact.core.text.translation import Translator
 
 _LINES = {

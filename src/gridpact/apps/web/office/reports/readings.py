@@ -17,8 +17,8 @@ from gridpact.apps.web.office.readings.options import CODE_FIELDS, list_options,
 from gridpact.apps.web.office.readings.upload import list_ranges
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.views.readings_audit.days import AuditedDay, Outcome
-from gridpact.community.views.readings_audit.files import ReadingsAudit, audit_readings
+from gridpact.community.views.readings.audit.days import AuditedDay, Outcome
+from gridpact.community.views.readings.audit.files import ReadingsAudit, audit_readings
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange, Message, join_messages
 from gridpact.energy.metering.types import AmbiguousFormatError

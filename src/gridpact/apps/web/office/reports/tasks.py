@@ -9,7 +9,7 @@ from gridpact.apps.web.office.tasks import Task
 from gridpact.community.database.year_lock import read_locked_year
 from gridpact.community.views.books.cash_tables import describe_comparison
 from gridpact.community.views.books.labels import ACCOUNTS
-from gridpact.community.views.finances import Finances, read_finances
+from gridpact.community.views.payments.finances import Finances, read_finances
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:

@@ -28,7 +28,7 @@ from gridpact.community.views.books.statements import (
 )
 from gridpact.community.views.books.tables import Table, format_cell
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
-from gridpact.community.views.finances import Finances
+from gridpact.community.views.payments.finances import Finances
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:

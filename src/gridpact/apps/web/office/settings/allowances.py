@@ -21,7 +21,7 @@ from gridpact.community.governance.allowance_terms import (
     get_latest_terms,
 )
 from gridpact.community.office import Office
-from gridpact.community.views.allowances import read_position, summarize_scheme
+from gridpact.community.views.trading.allowances import read_position, summarize_scheme
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 

@@ -36,7 +36,7 @@ from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.office import Office
 from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.community.readings.gaps import days_with_readings
-from gridpact.community.views.completeness import find_first_day
+from gridpact.community.views.readings.completeness import find_first_day
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE

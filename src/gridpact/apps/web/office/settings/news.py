@@ -13,7 +13,7 @@ from gridpact.apps.web.office.settings.editing import PATH, render_tab
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.mail.news import DeleteNews, SaveNews
-from gridpact.community.views.news import TEXT_MAX, list_news
+from gridpact.community.views.mail.news import TEXT_MAX, list_news
 from gridpact.core.errors import InputError
 
 NEWS = f"{PATH}/news"

@@ -24,13 +24,13 @@ from gridpact.community.governance.price_checks import (
 )
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.settings import Settings, get_status_on
-from gridpact.community.views.anchoring import check_anchors
-from gridpact.community.views.office_copy import (
+from gridpact.community.views.backups.office_copy import (
     check_damage,
     describe_state,
     list_held_back,
     list_statuses,
 )
+from gridpact.community.views.governance.anchoring import check_anchors
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.node.office_copy.status import CopyStatus

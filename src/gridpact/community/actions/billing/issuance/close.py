@@ -59,7 +59,7 @@ from gridpact.community.trading.market_days import (
     project_billing,
 )
 from gridpact.community.trading.unconfirmed_days import list_blocking_days, require_confirmed
-from gridpact.community.views.periods import days_to_settle
+from gridpact.community.views.billing.periods import days_to_settle
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.tables.calendar import days_between

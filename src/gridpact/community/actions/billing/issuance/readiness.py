@@ -12,8 +12,8 @@ from gridpact.community.database.year_lock import require_open_year
 from gridpact.community.findings import build_stop, list_stops
 from gridpact.community.governance.fee_checks import require_recorded_fees
 from gridpact.community.office import LEDGER
-from gridpact.community.views.monthly_run import is_backup
-from gridpact.community.views.office_copy import require_current_office
+from gridpact.community.views.backups.office_copy import require_current_office
+from gridpact.community.views.billing.monthly_run import is_backup
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.node.client.submission import runs_by_itself

@@ -15,7 +15,7 @@ from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updat
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.community.readings.updates import plan_reports
-from gridpact.community.views.completeness import find_first_day
+from gridpact.community.views.readings.completeness import find_first_day
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from typing import Any
 
 from gridpact.community.office import LEDGER, MARKET, SETTINGS
 from gridpact.community.trading.validators import OPERATOR, locate_local_validators
-from gridpact.community.views.elections import read_election
+from gridpact.community.views.governance.elections import read_election
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.faults.rehearsal.consortium import Consortium, RehearsalError
 from gridpact.lab.faults.rehearsal.feeder import homes

@@ -25,7 +25,7 @@ from gridpact.community.ledger.disk import MEMBER_SLOTS, ArchiveIndex
 from gridpact.community.ledger.trial import TrialState
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
 from gridpact.community.payments.balances import dues
-from gridpact.community.views.energy.service import History
+from gridpact.community.views.energy_history.service import History
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.ledger.app.proof_values import open_claim

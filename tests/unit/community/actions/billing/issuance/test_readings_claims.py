@@ -34,7 +34,7 @@ from gridpact.community.invoicing import pdf
 from gridpact.community.invoicing.readings_claim import ReadingsClaim
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.trading.market_days import plan_day_billing
-from gridpact.community.views.verification import verify_document
+from gridpact.community.views.proofs.verification import verify_document
 from gridpact.core.codec import sha256
 from gridpact.ledger.days.types import IssuedDocument
 from gridpact.node.signer.keyfile import unlock

@@ -47,7 +47,7 @@ from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.readings.inbox import HELD, Reason, describe_held, describe_held_days
 from gridpact.community.readings.message_log import read_logged_cancellations, read_logged_files
 from gridpact.community.readings.silent_plants import check_plants
-from gridpact.community.views.checks import check_drafts
+from gridpact.community.views.billing.checks import check_drafts
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import DayRange
 

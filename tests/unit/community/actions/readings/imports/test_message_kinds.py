@@ -50,7 +50,7 @@ from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.copies import list_remaining
 from gridpact.community.readings.deliveries import archive_cancellation
 from gridpact.community.readings.message_log import log_cancellations
-from gridpact.community.views.member_export import export_member
+from gridpact.community.views.members.export import export_member
 from gridpact.community.views.questions import list_questions
 from gridpact.energy.metering.messages.types import Cancellation
 

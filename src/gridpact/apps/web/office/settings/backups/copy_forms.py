@@ -29,7 +29,7 @@ from gridpact.community.actions.types import ActionOutcome, Progress
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.findings import Finding, build_stop
 from gridpact.community.folder_lock import lock_folder
-from gridpact.community.views.office_copy import check_damage, check_target, list_statuses
+from gridpact.community.views.backups.office_copy import check_damage, check_target, list_statuses
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 

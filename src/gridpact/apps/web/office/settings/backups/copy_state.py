@@ -12,7 +12,7 @@ from gridpact.community.actions.types import compute_digest
 from gridpact.community.backups.restore import read_restore
 from gridpact.community.backups.targets.local_state import read_failure
 from gridpact.community.findings import Finding
-from gridpact.community.views import office_copy
+from gridpact.community.views.backups import office_copy
 from gridpact.core.text.translation import Message
 from gridpact.node.office_copy.status import CopyStatus
 

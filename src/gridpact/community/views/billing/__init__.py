@@ -1,0 +1,1 @@
+"""Views of billing periods and their documents."""

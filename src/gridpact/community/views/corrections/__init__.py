@@ -1,0 +1,1 @@
+"""Views of the differences between what was invoiced and what holds now."""

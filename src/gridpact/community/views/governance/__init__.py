@@ -1,0 +1,1 @@
+"""Views of elections and of the anchors on a parent chain."""

@@ -1,0 +1,1 @@
+"""Views of the member table, and of what is stored about one member."""

@@ -1,0 +1,1 @@
+"""Views of open amounts, bank files and reminders."""

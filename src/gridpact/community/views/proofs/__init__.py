@@ -1,0 +1,1 @@
+"""The comparison of issued documents with the ledger."""

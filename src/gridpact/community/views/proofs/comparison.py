@@ -1,0 +1,204 @@
+"""Compare a community's invoice or credit note with the ledger proof embedded in it."""
+
+from __future__ import annotations
+
+import re
+from decimal import Decimal
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.billing.provenance import rate_days
+from gridpact.community.invoicing.references import parse_issuer
+from gridpact.community.views.proofs.invoice_data import (
+    CANCELLATIONS,
+    CHARGES,
+    INVOICES,
+    InvoiceData,
+    name_part,
+    read_invoice_data,
+)
+from gridpact.community.views.proofs.readings import ProvedReadings
+from gridpact.ledger.kernel.key_parts import parse_bill_key, parse_namespace
+from gridpact.ledger.kernel.proofs import ProofError
+from gridpact.ledger.oversight.types import Provenance
+from gridpact.ledger.supply.bills import parse_seller
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+    from datetime import date
+
+    from gridpact.ledger.app.proof_values import Statement
+
+
+class Comparison(NamedTuple):
+    """The result of comparing a document with its proof."""
+
+    texts: list[str]
+    """The breakdown as lines of English text."""
+    is_complete: bool
+    """Whether the proof covers all energy and market charges; later corrections are outside it."""
+    readings: ProvedReadings = ProvedReadings({})
+
+
+class _Proved(NamedTuple):
+    """The lines of the proved bills that belong on a document."""
+
+    parts: dict[str, Decimal]
+    energy_wh: int
+    days: list[tuple[str, date]]
+    """Each line's bill and day."""
+
+
+class _Excess(NamedTuple):
+    """The document's amounts less the ledger's, where rounding cannot explain them."""
+
+    parts: dict[str, Decimal]
+    energy_wh: Decimal
+
+
+def compare_with_proof(
+    xml: bytes, statement: Statement, ledger_currency: str = "", sources: Sequence[Statement] = ()
+) -> Comparison:
+    """Break down a document's total and state which part of it the ledger has, and who vouches.
+
+    Args:
+        xml: the invoice XML embedded in the PDF.
+        statement: the proved bill.
+        ledger_currency: empty if the proof does not include the genesis file.
+        sources: proved bills of a former period length that hold days of the document, and proved
+            provenance entries.
+
+    Raises:
+        ProofError: energy or market charges differ from the bill, its parts do not add up, or it
+            claims more about its readings than the provenance entries show.
+    """
+    if parse_namespace(statement.key) != "bill":
+        raise ProofError(f"the proof is of {statement.key!r}, not of a bill")
+    data = read_invoice_data(xml, ledger_currency)
+    member, bill_name = parse_bill_key(statement.key)
+    seller = parse_seller(bill_name)
+    period = bill_name.partition(".")[0] if seller else bill_name
+    if data.first_day != _format_first_day(period):
+        raise ProofError(f"{data.number} begins on {data.first_day}, but its proof is for {period}")
+
+    entries = {item.key: item.value for item in sources if isinstance(item.value, Provenance)}
+    bills = {bill.key: bill for bill in (*sources, statement) if bill.key not in entries}
+    _require_own_bills(data.number, member, list(bills))
+    proved = _sum_bills(data, bills.values())
+    excess = _find_excess(data, proved, has_seller=bool(seller))
+    if not data.earlier_number:
+        _require_equal(data, proved, excess)
+    readings = ProvedReadings(rate_days(proved.days, entries, bill_name))
+    for note in data.readings_notes:
+        readings.check_note(note, data.number, is_replacement=bool(data.earlier_number))
+
+    source = f" from {seller}" if seller else ""
+    texts = [
+        *_describe_document(data),
+        f"the ledger has these amounts, for its member {member} in {period}{source}:",
+        _describe_proved(proved, has_same_energy=bool(seller) and not excess.energy_wh),
+        *_describe_excess(data, proved, excess),
+        *readings.describe(),
+    ]
+    is_complete = not excess.parts and not excess.energy_wh
+    if is_complete:
+        texts.append("any later correction appears on a later document")
+    return Comparison(texts, is_complete, readings)
+
+
+def _require_own_bills(number: str, member: str, keys: Sequence[str]) -> None:
+    if any(not key.startswith(f"bill/{member}/") for key in keys):
+        raise ProofError(f"{number} contains the proof of another member's bill")
+    if any(parse_seller(key) != parse_issuer(number) for key in keys):
+        raise ProofError(f"{number} contains the proof of another seller's bill")
+
+
+def _sum_bills(data: InvoiceData, bills: Iterable[Statement]) -> _Proved:
+    parts = dict.fromkeys(("energy", CHARGES, "corrections"), Decimal(0))
+    energy_wh = 0
+    days = []
+    purpose = data.purpose
+    sign = -1 if data.type_code in INVOICES else 1
+    # After a change of the period length, a bill can also hold days of other documents.
+    row_days = (row.first_day for row in data.rows)
+    last_month = max(data.last_day or "999912", data.first_day, *row_days)[:6]
+    for bill in bills:
+        name = parse_bill_key(bill.key).name
+        has_corrections = _format_first_day(name) >= data.first_day
+        for line in bill.lines:
+            target = classify_line(line)
+            if target is None or target[0] != purpose:
+                continue
+            day = f"{get_day(line):%Y%m%d}"
+            part = name_part(target[1], is_early=day < data.first_day)
+            if day[:6] <= last_month and (has_corrections or day >= data.first_day):
+                days.append((name, get_day(line)))
+                parts[part] += Decimal(sign * line.amount_nano).scaleb(-9)
+                energy_wh += get_energy_wh(line) if part == "energy" else 0
+    return _Proved(parts, energy_wh, days)
+
+
+def _find_excess(data: InvoiceData, proved: _Proved, *, has_seller: bool) -> _Excess:
+    tolerance = Decimal(len(data.rows)).scaleb(-2)  # Each row is rounded to cents.
+    differences = {part: data.parts[part] - amount for part, amount in proved.parts.items()}
+    parts = {part: amount for part, amount in differences.items() if abs(amount) >= tolerance}
+    # Amounts alone prove nothing about a seller's gift.
+    return _Excess(parts, data.sum_energy_wh() - proved.energy_wh if has_seller else Decimal(0))
+
+
+def _require_equal(data: InvoiceData, proved: _Proved, excess: _Excess) -> None:
+    for part, subject in (("energy", "the energy"), (CHARGES, f"the sum of {CHARGES}")):
+        if part in excess.parts:
+            raise ProofError(
+                f"{subject} on {data.number} is {data.parts[part]:.2f} {data.currency}, "
+                f"but the ledger has {proved.parts[part]:.2f} {data.currency}"
+            )
+    if excess.energy_wh:
+        raise ProofError(
+            f"the energy on {data.number} differs by {excess.energy_wh:.0f} Wh from the ledger"
+        )
+
+
+def _describe_document(data: InvoiceData) -> Iterator[str]:
+    verb = "takes back" if data.type_code in CANCELLATIONS else "replaces"
+    relation = f", which {verb} {data.earlier_number}" if data.earlier_number else ""
+    yield f"{data.number} of {data.member_name}{relation}:"
+    sums = " + ".join(f"{part} {amount}" for part, amount in data.parts.items() if amount)
+    yield f"  {sums or 0} = {data.total} {data.currency}, as on the document".replace("+ -", "- ")
+
+
+def _describe_proved(proved: _Proved, *, has_same_energy: bool) -> str:
+    sums = " + ".join(f"{part} {amount:.2f}" for part, amount in proved.parts.items() if amount)
+    if has_same_energy:
+        sums = f"{sums or 'nothing to pay'}, with the kWh as on the document"
+    return f"  {sums or 'no energy'}".replace("+ -", "- ")
+
+
+def _describe_excess(data: InvoiceData, proved: _Proved, excess: _Excess) -> Iterator[str]:
+    where = "not in this proof, as it was corrected later"
+    if not data.earlier_number:
+        # A replacement takes over the corrections that would have been on the next document.
+        where = (
+            "not in this proof; this is correct only if this or an earlier document "
+            "replaces a cancelled one"
+        )
+    for part, amount in excess.parts.items():
+        yield f"  {where}: {part} {amount if data.earlier_number else -amount:.2f}"
+    if excess.energy_wh:
+        yield f"  {where}: {excess.energy_wh:.0f} Wh"
+    equal = proved.parts.keys() - excess.parts
+    if any(data.parts[part] != round(proved.parts[part], 2) for part in equal):
+        yield "  the cents differ because the document rounds each row separately"
+
+
+def _format_first_day(period: str) -> str:
+    """Return the first day of a billing period as documents write it.
+
+    >>> _format_first_day("2026-11"), _format_first_day("2026-q4"), _format_first_day("2026")
+    ('20261101', '20261001', '20260101')
+    """
+    match = re.fullmatch(r"(\d{4})(?:-(q?)(\d\d?))?(?:\.from-\w+)?", period, re.ASCII)
+    if match is None:
+        return ""
+    number = int(match[3] or 1)
+    return f"{match[1]}{3 * number - 2 if match[2] else number:02}01"

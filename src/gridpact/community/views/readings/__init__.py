@@ -1,0 +1,1 @@
+"""Views of meter readings: their completeness, their sources and their audit."""
