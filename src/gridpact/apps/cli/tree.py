@@ -54,37 +54,45 @@ _BANK = Group(
     "Write bank files, and book the bank's statements.",
     {
         "Every month": {
-            "sepa": Command("office.bank:sepa", "Write bank files for direct debits and payouts."),
+            "sepa": Command(
+                "office.payments.bank:sepa", "Write bank files for direct debits and payouts."
+            ),
             "import": Command(
-                "office.bank:import_", "Book bank statements, and match them to invoices."
+                "office.payments.bank:import_", "Book bank statements, and match them to invoices."
             ),
             "list": Command(
-                "office.bank:list_", "List the bank entries, or only the unmatched ones."
+                "office.payments.bank:list_", "List the bank entries, or only the unmatched ones."
             ),
         },
         "Decide on a bank entry": {
             "assign": Command(
-                "office.bank:assign", "Assign an entry to an invoice, or reassign it."
+                "office.payments.bank:assign", "Assign an entry to an invoice, or reassign it."
             ),
-            "ignore": Command("office.bank:ignore", "Mark an entry as paying no invoice."),
+            "ignore": Command("office.payments.bank:ignore", "Mark an entry as paying no invoice."),
             "duplicate": Command(
-                "office.bank:duplicate", "Mark an entry as a duplicate of an earlier one."
+                "office.payments.bank:duplicate", "Mark an entry as a duplicate of an earlier one."
             ),
-            "undo": Command("office.bank:undo", "Reverse a booking or a write-off."),
+            "undo": Command("office.payments.bank:undo", "Reverse a booking or a write-off."),
         },
         "Settle what remains of an invoice": {
-            "refund": Command("office.bank:refund", "Release an overpayment or a held payout."),
-            "write-off": Command("office.bank:write_off", "Write off what is open, with its VAT."),
+            "refund": Command(
+                "office.payments.bank:refund", "Release an overpayment or a held payout."
+            ),
+            "write-off": Command(
+                "office.payments.bank:write_off", "Write off what is open, with its VAT."
+            ),
         },
         "If the bank did not pay or collect": {
             "return-reason": Command(
-                "office.bank:return_reason", "Enter why a direct debit was returned."
+                "office.payments.bank:return_reason", "Enter why a direct debit was returned."
             ),
             "withdraw": Command(
-                "office.bank:withdraw", "Withdraw a whole bank file that was lost or rejected."
+                "office.payments.bank:withdraw",
+                "Withdraw a whole bank file that was lost or rejected.",
             ),
             "not-executed": Command(
-                "office.bank:not_executed", "Reopen one payment that the bank left out of a file."
+                "office.payments.bank:not_executed",
+                "Reopen one payment that the bank left out of a file.",
             ),
         },
     },
@@ -95,34 +103,40 @@ _COMMUNITY = Group(
     {
         "Set up": {
             "try": Command(
-                "office.preview:try_", "Preview invoices from your files, without setting up."
+                "office.billing.preview:try_",
+                "Preview invoices from your files, without setting up.",
             ),
             "init": Command(
                 "office.init:init", "Create a community's folder: settings, keys and ledger."
             ),
             "members": Command(
-                "office.members:members", "Import the member table, to add or update members."
+                "office.members.table:members", "Import the member table, to add or update members."
             ),
             "opening": Command(
-                "office.opening:opening", "Enter the balances of members, bank and cash."
+                "office.payments.opening:opening", "Enter the balances of members, bank and cash."
             ),
             "invite": Command(
-                "office.invite:invite", "Print a link with which a person joins the web app."
+                "office.members.invite:invite",
+                "Print a link with which a person joins the web app.",
             ),
         },
         "Readings": {
             "import": Command(
-                "office.readings:import_", "Import meter files, and settle the complete days."
+                "office.readings.meter_files:import_",
+                "Import meter files, and settle the complete days.",
             ),
             "inbox": Command(
-                "office.inbox:inbox", "Import the meter files and statements in the inbox."
+                "office.readings.inbox:inbox", "Import the meter files and statements in the inbox."
             ),
             "formats": Command(
-                "office.inbox:formats", "List or delete the confirmed formats of meter files."
+                "office.readings.inbox:formats",
+                "List or delete the confirmed formats of meter files.",
             ),
-            "eda": Command("office.eda:eda", "Send requests to Austria's grid operators (EDA)."),
+            "eda": Command(
+                "office.readings.eda:eda", "Send requests to Austria's grid operators (EDA)."
+            ),
             "meter": Command(
-                "office.meters:meter", "Issue or revoke the key of a member's meter device."
+                "office.trading.meters:meter", "Issue or revoke the key of a member's meter device."
             ),
         },
         "The month's invoices": {
@@ -131,30 +145,36 @@ _COMMUNITY = Group(
             ),
             "answer": Command("office.answer:answer", "Answer a question that status lists."),
             "run": Command(
-                "office.monthly_run:run", "Do the month in one step: close, send, SEPA, backup."
+                "office.billing.monthly_run:run",
+                "Do the month in one step: close, send, SEPA, backup.",
             ),
             "row": Command(
                 "office.corrections:row", "Add rows to members' next invoices or credit notes."
             ),
             "close": Command(
-                "office.billing:close", "Close a period, and issue its invoices as PDFs."
+                "office.billing.documents:close", "Close a period, and issue its invoices as PDFs."
             ),
             "send": Command(
-                "office.send:send", "E-mail a period's invoices, and list those to print."
+                "office.billing.send:send", "E-mail a period's invoices, and list those to print."
             ),
             "invoices": Command(
-                "office.books:invoices", "List the issued documents with their payment state."
+                "office.books.reports:invoices",
+                "List the issued documents with their payment state.",
             ),
         },
         "The bank": {
             "bank": _BANK,
             "remind": Command(
-                "office.remind:remind", "Write payment reminders for overdue invoices."
+                "office.payments.remind:remind", "Write payment reminders for overdue invoices."
             ),
-            "entry": Command("office.entry:entry", "Record income and costs that have no invoice."),
+            "entry": Command(
+                "office.books.entry:entry", "Record income and costs that have no invoice."
+            ),
         },
         "Corrections": {
-            "cancel": Command("office.billing:cancel", "Cancel one invoice or credit note."),
+            "cancel": Command(
+                "office.billing.documents:cancel", "Cancel one invoice or credit note."
+            ),
             "correct": Command(
                 "office.corrections:correct",
                 "Apply the present prices, fees or VAT to a past period.",
@@ -163,25 +183,32 @@ _COMMUNITY = Group(
         },
         "Members' questions": {
             "account": Command(
-                "office.books:account", "Show a member's documents and payments, as a statement."
+                "office.books.reports:account",
+                "Show a member's documents and payments, as a statement.",
             ),
             "money": Command(
-                "office.money:money", "Show what a member owes today, and what it has saved."
+                "office.members.money:money",
+                "Show what a member owes today, and what it has saved.",
             ),
             "supplier": Command(
-                "office.money:supplier", "Show or enter the prices that savings are compared to."
+                "office.members.money:supplier",
+                "Show or enter the prices that savings are compared to.",
             ),
-            "forget": Command("office.members:forget", "Erase a former member's personal data."),
+            "forget": Command(
+                "office.members.table:forget", "Erase a former member's personal data."
+            ),
         },
         "The year's end": {
             "books": Command(
-                "office.books:books", "Show or export the income statement, VAT and balances."
+                "office.books.reports:books",
+                "Show or export the income statement, VAT and balances.",
             ),
             "sales": Command(
-                "office.books:sales", "Show what was invoiced and collected for each seller."
+                "office.books.reports:sales",
+                "Show what was invoiced and collected for each seller.",
             ),
             "accountant": Command(
-                "office.accountant:accountant", "Export the journal for DATEV or BMD."
+                "office.books.accountant:accountant", "Export the journal for DATEV or BMD."
             ),
             "lock": Command(
                 "office.corrections:lock", "Lock a finished year against further entries."
@@ -189,82 +216,100 @@ _COMMUNITY = Group(
         },
         "Backups and recovery": {
             "copy": Command(
-                "office.office_copy:copy", "Keep an encrypted copy on another disk or a server."
+                "office.backups.office_copy:copy",
+                "Keep an encrypted copy on another disk or a server.",
             ),
-            "backup": Command("office.backup:backup", "Back up the folder, and verify the backup."),
+            "backup": Command(
+                "office.backups.backup:backup", "Back up the folder, and verify the backup."
+            ),
             "restore": Command(
-                "office.restore:restore", "Restore a community from its copy or a backup."
+                "office.backups.restore:restore", "Restore a community from its copy or a backup."
             ),
             "recover": Command(
-                "office.unrecorded:recover", "After a restore: get back the documents issued since."
+                "office.backups.unrecorded:recover",
+                "After a restore: get back the documents issued since.",
             ),
             "confirm-restore": Command(
-                "office.backup:confirm_restore",
+                "office.backups.backup:confirm_restore",
                 "After a restore: allow the folder to invoice again.",
             ),
             "unrecorded": Command(
-                "office.unrecorded:unrecorded",
+                "office.backups.unrecorded:unrecorded",
                 "List what the ledger has and the office's records lack.",
             ),
             "reverse": Command(
-                "office.unrecorded:reverse",
+                "office.backups.unrecorded:reverse",
                 "Take back ledger entries that the office did not make.",
             ),
             "rebuild": Command(
-                "office.backup:rebuild", "Rebuild a lost issued.json (folders of version 0.1)."
+                "office.backups.backup:rebuild",
+                "Rebuild a lost issued.json (folders of version 0.1).",
             ),
             "key": Command(
-                "office.keys:key", "Replace a key, the passphrase or the recovery code."
+                "office.backups.keys:key", "Replace a key, the passphrase or the recovery code."
             ),
         },
         "Trading and contracts": {
-            "terms": Command("office.terms:terms", "Show the market's terms, or change them."),
+            "terms": Command(
+                "office.trading.terms:terms", "Show the market's terms, or change them."
+            ),
             "instruct": Command(
-                "office.instruct:instruct", "Show or change how a member's agent trades."
+                "office.trading.instruct:instruct", "Show or change how a member's agent trades."
             ),
             "schedule": Command(
-                "office.schedule:schedule", "Show when a member is to run its devices."
+                "office.trading.schedule:schedule", "Show when a member is to run its devices."
             ),
             "contract": Command(
-                "office.contract:contract", "List contracts, and record steps signed on paper."
+                "office.contracts:contract", "List contracts, and record steps signed on paper."
             ),
             "standing": Command(
-                "office.standing:standing", "Show members' scores, damages and fines."
+                "office.trading.standing:standing", "Show members' scores, damages and fines."
             ),
             "certificates": Command(
-                "office.certificates:certificates", "Show members' green certificates."
+                "office.trading.certificates:certificates", "Show members' green certificates."
             ),
             "allowances": Command(
-                "office.allowances:allowances", "Show carbon allowances, or change their scheme."
+                "office.trading.allowances:allowances",
+                "Show carbon allowances, or change their scheme.",
             ),
-            "advance": Command("office.advance:advance", "Advance a rehearsal's clock to a day."),
+            "advance": Command(
+                "office.trading.advance:advance", "Advance a rehearsal's clock to a day."
+            ),
             "move": Command(
-                "office.move:move", "Move to a new ledger: another market, or validators."
+                "office.governance.move:move",
+                "Move to a new ledger: another market, or validators.",
             ),
         },
         "Validators": {
             "candidate": Command(
-                "office.candidacy:candidate", "Create a validator's keys and its application."
+                "office.governance.candidacy:candidate",
+                "Create a validator's keys and its application.",
             ),
             "join": Command(
-                "office.candidacy:join", "Add the network's genesis file to a candidate's folder."
+                "office.governance.candidacy:join",
+                "Add the network's genesis file to a candidate's folder.",
             ),
-            "vote": Command("office.elections:vote", "Show or change a member's ballot."),
+            "vote": Command(
+                "office.governance.elections:vote", "Show or change a member's ballot."
+            ),
             "election": Command(
-                "office.elections:election", "Show the latest election and the validators' weights."
+                "office.governance.elections:election",
+                "Show the latest election and the validators' weights.",
             ),
             "approve": Command(
-                "office.keys:approve", "Approve the key that the office announced for a member."
+                "office.backups.keys:approve",
+                "Approve the key that the office announced for a member.",
             ),
             "deputy": Command(
-                "office.takeover:deputy", "Create the key that lets your validator take over."
+                "office.backups.takeover:deputy",
+                "Create the key that lets your validator take over.",
             ),
             "takeover": Command(
-                "office.takeover:takeover", "Make your validator the office, from its copy."
+                "office.backups.takeover:takeover", "Make your validator the office, from its copy."
             ),
         },
     },
-    hidden={"pay": Command("office.pay:pay", "")},
+    hidden={"pay": Command("office.payments.pay:pay", "")},
 )
 
 _MARKET = Group(

@@ -15,7 +15,7 @@ from tools.reference.commands import describe_commands
 from typer.main import get_command
 
 from gridpact.apps.cli import app
-from gridpact.apps.cli.office import bank
+from gridpact.apps.cli.office.payments import bank
 from gridpact.apps.cli.tree import MOVED, PAY_ACTIONS, ROOT, list_former_spellings
 from gridpact.community.actions.payments import bank as payments
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
-from gridpact.apps.cli.office.market_options import list_given
+from gridpact.apps.cli.office.trading.market_options import list_given
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
 from gridpact.core.errors import InputError, Problem

@@ -9,8 +9,6 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office import market_options as options
-from gridpact.apps.cli.office.allowances import check_first_terms, start_scheme
 from gridpact.apps.cli.office.commands import (
     Folder,
     Passphrase,
@@ -18,6 +16,8 @@ from gridpact.apps.cli.office.commands import (
     ask_twice,
     print_recovery_code,
 )
+from gridpact.apps.cli.office.trading import market_options as options
+from gridpact.apps.cli.office.trading.allowances import check_first_terms, start_scheme
 from gridpact.apps.server import MANAGED
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.market_options import Engine, Host, LocalValidators, Port
+from gridpact.apps.cli.office.trading.market_options import Engine, Host, LocalValidators, Port
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem

@@ -122,7 +122,7 @@ def new(
 
     Example: `gridpact validator proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
     """
-    from gridpact.apps.cli.office.market_options import parse_assignments
+    from gridpact.apps.cli.office.trading.market_options import parse_assignments
     from gridpact.community.actions.governance.voting import submit_proposal
     from gridpact.community.governance.child_requests import build_expulsion, read_request
     from gridpact.community.governance.drafts import ProposalDraft

@@ -18,7 +18,7 @@ from tests.support.operator_messages import (
     mscons_quantity,
     sdat_e66,
 )
-from tests.unit.apps.cli.office.test_import import ambiguous_file
+from tests.unit.apps.cli.office.readings.test_import import ambiguous_file
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
 from gridpact.apps.sites.folder import open_site

@@ -23,7 +23,7 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, ended, press
 
 from gridpact.apps.api.community import Community
-from gridpact.apps.cli.office import takeover as commands
+from gridpact.apps.cli.office.backups import takeover as commands
 from gridpact.community.actions.backups import takeover
 from gridpact.community.actions.backups.copier import update_copy
 from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, replace_key

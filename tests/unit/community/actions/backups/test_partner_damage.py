@@ -14,7 +14,7 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.community.actions.backups import test_partner_copy
 from tests.unit.community.actions.backups.test_partner_copy import PERIOD, extract, read_records
 
-from gridpact.apps.cli.office import takeover as commands
+from gridpact.apps.cli.office.backups import takeover as commands
 from gridpact.community.actions.backups import takeover
 from gridpact.community.actions.backups.copier import secure_records, update_copy
 from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, replace_key

@@ -7,8 +7,8 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office import bank
 from gridpact.apps.cli.office.commands import Folder, Passphrase
+from gridpact.apps.cli.office.payments import bank
 from gridpact.apps.cli.office.runner import Strict
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem

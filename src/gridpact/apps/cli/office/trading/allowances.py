@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase
-from gridpact.apps.cli.office.market_options import parse_assignments
 from gridpact.apps.cli.office.runner import Runner
+from gridpact.apps.cli.office.trading.market_options import parse_assignments
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows
 from gridpact.core.errors import InputError, Problem

@@ -7,11 +7,15 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.office.backups.takeover import Recover, extract_partner_copy
+from gridpact.apps.cli.office.backups.target_input import (
+    COPY_PASSWORD,
+    read_recovery_code,
+    read_target,
+)
 from gridpact.apps.cli.office.commands import Passphrase, lock_office, unlock_office_key
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import Runner
-from gridpact.apps.cli.office.takeover import Recover, extract_partner_copy
-from gridpact.apps.cli.office.target_input import COPY_PASSWORD, read_recovery_code, read_target
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, progress_bar
 from gridpact.core.errors import InputError, Problem
@@ -172,7 +176,7 @@ def _repair(folder: Path, passphrase_file: Path | None) -> list[str]:
 
 
 def _extract(folder: Path, out: Path, passphrase_file: Path | None, *, recover: bool) -> list[str]:
-    from gridpact.apps.cli.office.restore import require_new_folder
+    from gridpact.apps.cli.office.backups.restore import require_new_folder
     from gridpact.community.actions.backups.restoration import extract_target
     from gridpact.community.backups.targets.local_state import read_choice
     from gridpact.community.views.backups.office_copy import read_partner_status

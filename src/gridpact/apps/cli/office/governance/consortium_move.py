@@ -11,7 +11,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import DRY_RUN, lock_office, open_office, unlock_office_key
 from gridpact.apps.cli.office.final_copy import copy_afterwards
-from gridpact.apps.cli.office.market_options import list_given
+from gridpact.apps.cli.office.trading.market_options import list_given
 from gridpact.community.actions.backups.copier import secure_records
 from gridpact.community.actions.governance.voting import submit_proposal
 from gridpact.community.actions.succession.consortium import (

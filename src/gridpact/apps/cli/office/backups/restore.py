@@ -10,8 +10,12 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.office.backups.target_input import (
+    COPY_PASSWORD,
+    read_recovery_code,
+    read_target,
+)
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.target_input import COPY_PASSWORD, read_recovery_code, read_target
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import progress_bar
 from gridpact.core.errors import InputError, Problem

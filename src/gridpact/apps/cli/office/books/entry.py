@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office.books import YearFilter, print_parts, print_records
+from gridpact.apps.cli.office.books.reports import YearFilter, print_parts, print_records
 from gridpact.apps.cli.office.commands import Folder, open_office
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json

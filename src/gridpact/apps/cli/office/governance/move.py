@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office import market_options as options
 from gridpact.apps.cli.office.commands import (
     DRY_RUN,
     DryRun,
@@ -22,6 +21,7 @@ from gridpact.apps.cli.office.commands import (
     unlock_office_key,
 )
 from gridpact.apps.cli.office.final_copy import copy_afterwards
+from gridpact.apps.cli.office.trading import market_options as options
 from gridpact.apps.cli.output import progress_bar
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
@@ -97,7 +97,7 @@ def move(
 
     Example: `gridpact community move sonnfeld --market auction --start 2026-12-01`
     """
-    from gridpact.apps.cli.office.consortium_move import move_consortium
+    from gridpact.apps.cli.office.governance.consortium_move import move_consortium
     from gridpact.community.actions.succession.move import read_old_chain
     from gridpact.community.actions.succession.rehearsal import is_copy
     from gridpact.community.office import LEDGER, is_moving

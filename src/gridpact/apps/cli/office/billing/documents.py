@@ -8,6 +8,7 @@ from typing import Annotated
 
 import typer
 
+from gridpact.apps.cli.office.billing.trial import encode_trial, print_trial
 from gridpact.apps.cli.office.commands import (
     DRY_RUN,
     DryRun,
@@ -16,7 +17,6 @@ from gridpact.apps.cli.office.commands import (
 )
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import Runner, Strict
-from gridpact.apps.cli.office.trial import encode_trial, print_trial
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 

@@ -17,7 +17,7 @@ from gridpact.core.errors import InputError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from gridpact.apps.cli.office.pay_report import Printer
+    from gridpact.apps.cli.office.payments.pay_report import Printer
     from gridpact.community.database.bank import Entry
     from gridpact.community.office import Office
 
@@ -114,7 +114,7 @@ def import_(
 
     Example: `gridpact community bank import sonnfeld statement.xml`
     """
-    from gridpact.apps.cli.office.pay_report import encode_report
+    from gridpact.apps.cli.office.payments.pay_report import encode_report
     from gridpact.community.actions.payments.bank import BookPayments
     from gridpact.community.banking.readers.mapping import ColumnQuestionError
     from gridpact.community.payments.balances import unconfirmed_refunds
@@ -263,7 +263,7 @@ def refund(
 
     Example: `gridpact community bank refund sonnfeld 2026-0004`
     """
-    from gridpact.apps.cli.office.pay_report import encode_item
+    from gridpact.apps.cli.office.payments.pay_report import encode_item
     from gridpact.community.actions.payments.bank import ConfirmRefunds
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json, strict=strict)
@@ -357,7 +357,7 @@ def _print(output: Output, as_json: bool, runner: Runner | None = None) -> None:
 
 
 def _list_entries(office: Office, *, only_unmatched: bool) -> Output:
-    from gridpact.apps.cli.office.pay_report import encode_question
+    from gridpact.apps.cli.office.payments.pay_report import encode_question
     from gridpact.community.actions.payments.bookings import list_unmatched
     from gridpact.community.payments.balances import entries_of
 
@@ -380,7 +380,7 @@ def _split_assignments(values: Iterable[str]) -> tuple[list[str], dict[str, str]
 
 
 def _make_printer(office: Office) -> Printer:
-    from gridpact.apps.cli.office.pay_report import Printer
+    from gridpact.apps.cli.office.payments.pay_report import Printer
     from gridpact.community.payments.balances import account_items
 
     return Printer(account_items(office), office.settings.currency, office.folder)
@@ -389,7 +389,7 @@ def _make_printer(office: Office) -> Printer:
 def _report_entries(
     office: Office, entries: Sequence[Entry], if_empty: str, *, is_undone: bool = False
 ) -> Output:
-    from gridpact.apps.cli.office.pay_report import encode_entry
+    from gridpact.apps.cli.office.payments.pay_report import encode_entry
 
     printer = _make_printer(office)
     lines = [printer.format_entry(entry, is_undone=is_undone) for entry in entries]

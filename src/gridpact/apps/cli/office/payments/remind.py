@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office.books import print_records
+from gridpact.apps.cli.office.books.reports import print_records
 from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder
 from gridpact.apps.cli.office.runner import PasswordFile, Runner, read_mail_password
 from gridpact.apps.cli.options import Json

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 
 from gridpact.apps.cli.interpretations import read_with_questions
-from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.commands import FileForm, SharingKey
+from gridpact.apps.cli.office.readings.amounts import print_amounts
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.books import print_parts, print_records
+from gridpact.apps.cli.office.books.reports import print_parts, print_records
 from gridpact.apps.cli.office.commands import Folder, open_office
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json

@@ -43,7 +43,7 @@ def import_(
 
     Example: `gridpact community import sonnfeld 2026-11-03.csv`
     """
-    from gridpact.apps.cli.office.amounts import print_amounts
+    from gridpact.apps.cli.office.readings.amounts import print_amounts
     from gridpact.apps.cli.simulation.init import profile_keys
     from gridpact.community.actions.readings.meter_files import ImportReadings
     from gridpact.community.modes.lookup import get_mode
@@ -54,7 +54,7 @@ def import_(
 
     output = JsonOutput(command, as_json)
     if (folder / DUTY_KEY).is_file() and not any((folder / n).exists() for n in (SETTINGS, KEY)):
-        from gridpact.apps.cli.office.witness import import_for_witness
+        from gridpact.apps.cli.office.readings.witness import import_for_witness
 
         if estimate:
             raise InputError([Problem("--estimate", "a witness estimates nothing; leave it out")])

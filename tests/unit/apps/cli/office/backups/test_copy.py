@@ -12,7 +12,7 @@ import typer
 from tests.support.monthly_run import NUMBERS, build_community
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.apps.cli.office import restore, target_input
+from gridpact.apps.cli.office.backups import restore, target_input
 from gridpact.community.actions.backups import target_copier
 from gridpact.community.actions.backups.archives import stream_archive
 from gridpact.community.actions.backups.records import RECOVERY

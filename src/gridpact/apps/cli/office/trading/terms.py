@@ -9,8 +9,8 @@ import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
-from gridpact.apps.cli.office.market_options import parse_assignments
 from gridpact.apps.cli.office.runner import Runner, Strict
+from gridpact.apps.cli.office.trading.market_options import parse_assignments
 from gridpact.apps.cli.options import Json
 from gridpact.core.errors import InputError, Problem
 

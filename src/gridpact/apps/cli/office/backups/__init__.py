@@ -1,0 +1,1 @@
+"""The commands that protect and recover a community's records and keys."""

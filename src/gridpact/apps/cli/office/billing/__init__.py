@@ -1,0 +1,1 @@
+"""The commands that preview, issue and send a period's documents."""

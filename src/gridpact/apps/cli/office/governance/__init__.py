@@ -1,0 +1,1 @@
+"""The commands for validators, elections and the move to another ledger."""

@@ -1,0 +1,1 @@
+"""The commands for members and their accounts on the web app."""

@@ -1,0 +1,1 @@
+"""The commands for bank files, opening balances and reminders."""

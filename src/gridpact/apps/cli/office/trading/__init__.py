@@ -1,0 +1,1 @@
+"""The commands for a market's terms and its trading members."""
