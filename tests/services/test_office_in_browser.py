@@ -13,7 +13,7 @@ from tests.support.served_site import serving
 from tests.support.waiting import HANG_S
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 
 NOON_S = int(datetime(2027, 1, 5, 12, tzinfo=UTC).timestamp())
 

@@ -14,7 +14,7 @@ from tests.unit.simulation.runner.small_day import scenario_in, with_feeder
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.sites.scenario import live_site
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions.billing.issuance.close import close
 
 HOUR_S = 3600

@@ -10,8 +10,8 @@ from tests.support.community_folder import new_office
 from tests.support.served_site import serving
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.passkeys.store import list_passkeys
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.credentials.passkeys import list_passkeys
 
 DEVICE = {
     "protocol": "ctap2",

@@ -10,7 +10,7 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
 
 from gridpact import Community
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 
 SHOWN_AS_STEPS = {
     "no_mail_address": 'data-step="print"',

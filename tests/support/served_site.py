@@ -13,8 +13,8 @@ from litestar import Litestar
 from tests.support.site_client import borrow_app
 from tests.support.waiting import HANG_S
 
+from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.setup.app import SetupApp
-from gridpact.apps.web.site import Site
 
 HOSTS = ["127.0.0.1", "localhost"]
 

@@ -15,7 +15,7 @@ from gridpact.apps.web.api.household import HOUSEHOLD_API
 from gridpact.apps.web.api.ledger import ledger_api
 from gridpact.apps.web.api.member import member_api
 from gridpact.apps.web.demo.routes import build_demo_parts
-from gridpact.apps.web.parent_chain import PARENT_CHAIN
+from gridpact.apps.web.network.parent_chain import PARENT_CHAIN
 
 
 def describe_routes() -> Iterator[str]:

@@ -120,8 +120,8 @@ def serve(
 def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, password: str) -> None:
     """Serve a community, a validator or the results of a simulation."""
     from gridpact.apps.sites.folder import open_site
-    from gridpact.apps.web.addresses import is_local
     from gridpact.apps.web.duties import add_duties
+    from gridpact.apps.web.framework.addresses import is_local
     from gridpact.apps.web.server import first_invitation
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.community.office import SETTINGS

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gridpact.apps.demo.processes import Village
+    from gridpact.apps.web.framework.site import Site
     from gridpact.apps.web.server import Place
-    from gridpact.apps.web.site import Site
 
 LIFETIME_DAYS = 10
 """Market days after which the village starts again, which bounds its disk and memory."""

@@ -15,11 +15,11 @@ from litestar.response import Redirect
 from markupsafe import Markup
 
 from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages, read_markdown
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.markdown import convert_markdown
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, only
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, only
+from gridpact.apps.web.framework.site import Part
+from gridpact.apps.web.help.markdown import convert_markdown
 
 _IMAGE_TYPES = {".png": "image/png", ".svg": "image/svg+xml"}
 _RELATIVE_LINK = re.compile(r'<a href="([^":#]+)(?:#[^"]*)?">(.*?)</a>', re.DOTALL)

@@ -8,31 +8,31 @@ from pathlib import Path
 
 from gridpact.apps.manual.routes import MANUAL
 from gridpact.apps.web.api.routes import build_api_parts
-from gridpact.apps.web.applications import APPLYING
-from gridpact.apps.web.auth import SIGNING_IN
+from gridpact.apps.web.credentials.restored_accounts import open_accounts
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.data.device_store import FILE as DEVICES
 from gridpact.apps.web.data.device_store import Devices
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.data.history import keep_current
 from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.demo.routes import build_demo_parts
-from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.framework.site import Part, Site
 from gridpact.apps.web.help.pages import HELP
-from gridpact.apps.web.installation import INSTALLATION
-from gridpact.apps.web.legal import LEGAL
 from gridpact.apps.web.market.routes import build_market_parts
 from gridpact.apps.web.member.routes import build_member_parts
+from gridpact.apps.web.network.parent_chain import PARENT_CHAIN
 from gridpact.apps.web.network.routes import NETWORK
 from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.office.task_board import TaskBoard
-from gridpact.apps.web.parent_chain import PARENT_CHAIN
-from gridpact.apps.web.passkeys.pages import PASSKEYS
-from gridpact.apps.web.password_reset import PASSWORD_RESET
-from gridpact.apps.web.restored_accounts import open_accounts
+from gridpact.apps.web.public.applications import APPLYING
+from gridpact.apps.web.public.installation import INSTALLATION
+from gridpact.apps.web.public.legal import LEGAL
 from gridpact.apps.web.self_service.routes import SELF_SERVICE
 from gridpact.apps.web.setup.last_steps import LAST_STEPS
-from gridpact.apps.web.site import Part, Site
+from gridpact.apps.web.sign_in.auth import SIGNING_IN
+from gridpact.apps.web.sign_in.passkeys import PASSKEYS
+from gridpact.apps.web.sign_in.password_reset import PASSWORD_RESET
 from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS
 from gridpact.community.payments.balances import dues

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 from gridpact.apps.sites.folder import build_site
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.data.simulation import SimulationSource
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.site import Site
+from gridpact.apps.web.framework.site import Site
 from gridpact.core.files import make_folder
 from gridpact.core.model import Scenario
 from gridpact.simulation.live import LiveClock

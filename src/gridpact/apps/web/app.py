@@ -12,13 +12,18 @@ from litestar.openapi.config import OpenAPIConfig
 
 from gridpact.apps.web.assets import send_asset
 from gridpact.apps.web.data.uploads import FILES_MAX
-from gridpact.apps.web.errors import API, explain_bug, explain_http_error, explain_input_error
-from gridpact.apps.web.forms import get_form, receive_form
-from gridpact.apps.web.lost_forms import keep_lost_form
-from gridpact.apps.web.proxy import SAFE, reject_foreign
+from gridpact.apps.web.framework.errors import (
+    API,
+    explain_bug,
+    explain_http_error,
+    explain_input_error,
+)
+from gridpact.apps.web.framework.forms import get_form, receive_form
+from gridpact.apps.web.framework.lost_forms import keep_lost_form
+from gridpact.apps.web.framework.proxy import SAFE, reject_foreign
+from gridpact.apps.web.framework.request_context import SUBMISSION
+from gridpact.apps.web.framework.submissions import FIELD, Submissions
 from gridpact.apps.web.repeats import answer_repeat, record_response
-from gridpact.apps.web.request_context import SUBMISSION
-from gridpact.apps.web.submissions import FIELD, Submissions
 from gridpact.core.errors import InputError
 from gridpact.core.version import __version__
 
@@ -27,7 +32,7 @@ if TYPE_CHECKING:
 
     from litestar.types import Message, Scope
 
-    from gridpact.apps.web.site import Site
+    from gridpact.apps.web.framework.site import Site
 
 BODY_BYTES_MAX = 2**20
 POLICY = (

@@ -17,8 +17,8 @@ from urllib.parse import urlencode
 
 import numpy as np
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.restored_accounts import open_accounts
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.credentials.restored_accounts import open_accounts
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.core.errors import invariant

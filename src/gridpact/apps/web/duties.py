@@ -12,8 +12,8 @@ from litestar import Litestar
 from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part, Site
 from gridpact.apps.web.health import health_route
-from gridpact.apps.web.site import Part, Site
 from gridpact.community.actions.backups.office_key import unseal_duty_key
 from gridpact.community.actions.governance.anchoring import follow_ledger
 from gridpact.community.actions.trading.roster import office_agents

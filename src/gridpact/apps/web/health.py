@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from litestar import Request, Response, get
 
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.framework.site import Part
 from gridpact.node.health.conditions import Monitor
 from gridpact.node.health.metrics import Condition
 from gridpact.node.membership.settings import NODE

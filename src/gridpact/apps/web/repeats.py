@@ -8,12 +8,12 @@ from litestar import Response
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import MutableScopeHeaders
 
-from gridpact.apps.web.auth import HOME
-from gridpact.apps.web.errors import list_problems, render_error
-from gridpact.apps.web.forms import get_form
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import SUBMISSION, WebRequest, get_context
-from gridpact.apps.web.submissions import Submission, take_request
+from gridpact.apps.web.framework.errors import list_problems, render_error
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import SUBMISSION, WebRequest, get_context
+from gridpact.apps.web.framework.submissions import Submission, take_request
+from gridpact.apps.web.sign_in.auth import HOME
 from gridpact.community.actions.execution import find_outcome
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, Parameter

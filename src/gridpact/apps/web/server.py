@@ -15,7 +15,7 @@ from threading import Event, Thread
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
-from gridpact.apps.web.addresses import LOCAL, is_local
+from gridpact.apps.web.framework.addresses import LOCAL, is_local
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.log import get_logger
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from litestar import Litestar
 
-    from gridpact.apps.web.site import Site
+    from gridpact.apps.web.framework.site import Site
 
 _POLL_S = 2.0
 _log = get_logger(__name__)
@@ -138,7 +138,7 @@ def build_app(site: Site, place: Place) -> Litestar:
 
 def first_invitation(site: Site) -> str:
     """Return the path of an invitation for the operator; empty when one has an account."""
-    from gridpact.apps.web.accounts import Role
+    from gridpact.apps.web.credentials.accounts import Role
 
     if any(account.role is Role.OPERATOR for account in site.accounts.list_all()):
         return ""

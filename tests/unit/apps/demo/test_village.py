@@ -18,7 +18,7 @@ from tests.support.trading_community import run
 from gridpact.apps.demo.processes import Village
 from gridpact.apps.demo.server import open_village_site
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.members.registration.admission import plan_approval, propose_fields
 from gridpact.community.actions.payments.bookings import list_unmatched

@@ -12,11 +12,11 @@ from tests.support.site_client import connect
 from tests.support.waiting import extend_deadlines
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Accounts, Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Accounts, Role
 from gridpact.apps.web.data import engine
+from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.office import progress
-from gridpact.apps.web.site import Site
 from gridpact.community.actions.billing.issuance.close import close
 
 PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members

@@ -17,8 +17,8 @@ from tests.support.community_folder import KEY, TODAY, unlock
 from tests.support.site_client import connect
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 
 
 @contextmanager

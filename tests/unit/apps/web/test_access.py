@@ -29,12 +29,12 @@ from tests.support.small_village import FAULT_PATHS
 from tests.support.waiting import HANG_S
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import read_tokens
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import read_tokens
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.duties import add_duties
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.apps.web.site import Part
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.actions.payments.bookings import book
 from gridpact.community.mail import server as mail_server

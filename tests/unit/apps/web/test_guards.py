@@ -12,9 +12,9 @@ from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import NAMES, sign_in
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import BODY_BYTES_MAX
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 
 MARKUP = "<script>alert(1)</script>"
 

@@ -10,9 +10,9 @@ from lxml import html
 from tests.unit.apps.web.conftest import sign_in
 
 from gridpact.apps.manual.sources import manual_pages
-from gridpact.apps.web.help import topics
+from gridpact.apps.web.framework import help_topics as topics
+from gridpact.apps.web.framework.help_topics import TOPICS, Audience
 from gridpact.apps.web.help.pages import read_article
-from gridpact.apps.web.help.topics import TOPICS, Audience
 from gridpact.apps.web.words import Words
 from gridpact.core.text.translation import LOCALE_FOLDER, read_catalogue
 

@@ -16,8 +16,8 @@ from tests.unit.apps.web.office_client import words_of
 
 from gridpact import MemberClient
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.members.keys import replace_member_key
 from gridpact.community.office import KEY
 from gridpact.node.signer.keyfile import new_key, unlock

@@ -30,7 +30,7 @@ from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.trading.agents import read_instructions

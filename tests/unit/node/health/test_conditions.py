@@ -20,8 +20,8 @@ from tests.unit.node.verification.test_unusual_bookings import pass_barrier, pay
 from tests.unit.operations.doctor.consortium import AlteredStatus, B, Consortium, create_consortium
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions import founding
 from gridpact.core.model import Verdict
 from gridpact.ledger.governance.types import Vote

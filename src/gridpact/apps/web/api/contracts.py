@@ -12,11 +12,11 @@ from gridpact.apps.client.contracts import CONTRACTS_PATH, STEP_PATH, Contract, 
 from gridpact.apps.client.messages import SignedRequest
 from gridpact.apps.web.api.ledger import SignedTransaction
 from gridpact.apps.web.api.member import SIGNED_RESPONSES, build_signed_part, read_signed
-from gridpact.apps.web.api.problems import RESPONSES
+from gridpact.apps.web.framework.problems import RESPONSES
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.member.supply.reader import ContractReader
 from gridpact.apps.web.member.supply.signing import take_step
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.site import Part
 from gridpact.community.actions.contracts.signed_steps import open_signed_step, take_signed_step
 from gridpact.community.contracts.clauses import choose_clauses
 from gridpact.community.members.terms import ledger_point_id, point_id

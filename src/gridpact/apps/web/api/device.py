@@ -13,9 +13,9 @@ from gridpact.apps.client.messages import SignedRequest, compute_request_digest
 from gridpact.apps.client.outlook import BATTERY_PATH, OUTLOOK_PATH, Outlook
 from gridpact.apps.web.api.household import accept_report, read_outlook
 from gridpact.apps.web.api.member import SIGNED_RESPONSES, take_challenge
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.request_context import WebRequest
-from gridpact.apps.web.site import Part, Site
+from gridpact.apps.web.data.folder import MarketFolder
+from gridpact.apps.web.framework.request_context import WebRequest
+from gridpact.apps.web.framework.site import Part, Site
 from gridpact.core.codec import Name
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.meters import find_meter

@@ -12,12 +12,12 @@ from litestar.exceptions import NotAuthorizedException, PermissionDeniedExceptio
 from litestar.params import JSONBody
 
 from gridpact.apps.client.outlook import Outlook, Setpoints
-from gridpact.apps.web import read_tokens
-from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
+from gridpact.apps.web.credentials import read_tokens
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
 from gridpact.apps.web.data.outlook import build_outlook
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.site import Part, Site
+from gridpact.apps.web.framework.problems import RESPONSES, describe_rejection
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.framework.site import Part, Site
 from gridpact.community.actions.trading.battery_reports import report_battery
 from gridpact.community.views.energy.types import Totals
 

@@ -11,10 +11,10 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import JSONBody
 
 from gridpact.apps.client.messages import Base64
-from gridpact.apps.web.api.problems import RESPONSES
 from gridpact.apps.web.data.description import Market
-from gridpact.apps.web.request_context import WebRequest
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.framework.problems import RESPONSES
+from gridpact.apps.web.framework.request_context import WebRequest
+from gridpact.apps.web.framework.site import Part
 from gridpact.core.codec import encode, sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict

@@ -19,10 +19,10 @@ from litestar.params import JSONBody
 
 from gridpact.apps.client import messages
 from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
-from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
-from gridpact.apps.web.passkeys.challenges import Challenges
-from gridpact.apps.web.request_context import WebRequest
-from gridpact.apps.web.site import Part, Site
+from gridpact.apps.web.credentials.challenges import Challenges
+from gridpact.apps.web.framework.problems import RESPONSES, describe_rejection
+from gridpact.apps.web.framework.request_context import WebRequest
+from gridpact.apps.web.framework.site import Part, Site
 from gridpact.community.members.battery_plans import forecast_planned_wh
 from gridpact.community.members.battery_reports import find_current_report
 from gridpact.community.views.energy.coverage import forecast_coverage

@@ -10,8 +10,8 @@ from typing import Any
 
 from litestar import Litestar, Request, Response, get
 
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.site import Part
 
 DESCRIPTION = "/api/openapi.json"
 

@@ -8,7 +8,7 @@ from functools import cache
 
 from msgspec.structs import replace
 
-from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.codec import Wire
 from gridpact.core.model import SharedEnergy, SlotState

@@ -11,8 +11,8 @@ from gridpact.apps.web.api.ledger import ledger_api
 from gridpact.apps.web.api.member import build_signed_part, member_api
 from gridpact.apps.web.api.page import API_PAGES
 from gridpact.apps.web.api.redaction import redact
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.data.folder import MarketFolder
+from gridpact.apps.web.framework.site import Part
 
 
 def build_api_parts(folder: MarketFolder) -> list[Part]:

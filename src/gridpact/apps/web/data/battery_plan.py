@@ -31,7 +31,7 @@ from gridpact.operations.agents.cautious_schedule import Cases, SlotTerms
 from gridpact.operations.agents.slot_costs import SlotMarket
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.folder import MarketFolder
+    from gridpact.apps.web.data.folder import MarketFolder
     from gridpact.community.views.energy_history.service import History
     from gridpact.community.views.snapshot import Snapshot
     from gridpact.operations.agents.battery import BatteryReport, HomeBattery

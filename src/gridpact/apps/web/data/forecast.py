@@ -23,7 +23,7 @@ from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.operations.agents.forecast import predict_from_recent_days
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.folder import MarketFolder
+    from gridpact.apps.web.data.folder import MarketFolder
 
 HOURS = 24
 DAYS_MIN, DAYS_MAX = 3, 14

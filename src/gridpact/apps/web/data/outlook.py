@@ -27,7 +27,7 @@ from gridpact.ledger.rules.grid_limits import has_grid_limits, list_limits
 from gridpact.operations.agents.contract import has_schedule, list_schedule
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.folder import MarketFolder
+    from gridpact.apps.web.data.folder import MarketFolder
     from gridpact.operations.agents.battery_planner import ModePlan
     from gridpact.operations.view import LedgerView
 

@@ -20,7 +20,7 @@ from gridpact.core.units import SECONDS_PER_DAY, W_PER_KW
 from gridpact.markets.sharing.rules import SharingKey, SharingRules
 
 if TYPE_CHECKING:
-    from gridpact.apps.web.folder import MarketFolder
+    from gridpact.apps.web.data.folder import MarketFolder
     from gridpact.community.views.energy_history.service import History
     from gridpact.community.views.snapshot import Snapshot
 

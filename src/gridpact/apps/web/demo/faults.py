@@ -9,9 +9,9 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.site import Part
 
 if TYPE_CHECKING:
     from gridpact.lab.demo_village.faults import Faults

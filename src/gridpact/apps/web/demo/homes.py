@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.lab.demo_village.village import match_households
 
 

@@ -11,14 +11,14 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.api.problems import describe_rejection
-from gridpact.apps.web.auth import start_session
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.demo.homes import Home, list_homes
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.framework.problems import describe_rejection
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.site import Part
+from gridpact.apps.web.sign_in.auth import start_session
 from gridpact.lab.demo_village.device_log import read_registers_wh
 from gridpact.simulation.live import MeterRegisters
 

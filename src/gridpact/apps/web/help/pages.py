@@ -11,11 +11,11 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from markupsafe import Markup
 
-from gridpact.apps.web.help.topics import TOPICS, is_available, list_topics
-from gridpact.apps.web.markdown import convert_markdown
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.framework.help_topics import TOPICS, is_available, list_topics
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.site import Part
+from gridpact.apps.web.help.markdown import convert_markdown
 from gridpact.apps.web.words import Words
 
 

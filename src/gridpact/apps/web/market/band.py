@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import datetime
 from typing import NamedTuple
 
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.market.page import find_current_slot
 from gridpact.apps.web.market.reader import MarketState
-from gridpact.apps.web.request_context import RequestContext
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.timetable import list_plans

@@ -7,13 +7,13 @@ from typing import Any, NamedTuple, get_args
 
 from litestar import Response, post
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.errors import render_error
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.errors import render_error
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_last_day
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.backups.restore import read_restore
 from gridpact.community.members.preferences import read_preferences

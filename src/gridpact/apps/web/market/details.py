@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from datetime import date, timedelta
 from typing import TypeVar, cast
 
-from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.market.auction import Auction
 from gridpact.apps.web.market.bargain import Bargain, read_bargain
 from gridpact.apps.web.market.day import Exchange, MarketDay

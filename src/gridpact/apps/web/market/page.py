@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import NamedTuple, cast
 
 from gridpact.apps.web.charts.plot import Plot
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.market import charts
 from gridpact.apps.web.market.congestion import CongestedSpan, merge_spans
 from gridpact.apps.web.market.day import MarketDay
@@ -15,7 +16,6 @@ from gridpact.apps.web.market.grid import GridSlot, compute_power_w
 from gridpact.apps.web.market.map.canvas import write_path
 from gridpact.apps.web.market.map.drawing import MapView, draw_slot, format_loading, format_power
 from gridpact.apps.web.market.reader import MarketState
-from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.contracts.savings import add_vat
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import FeePayer, Side

@@ -9,8 +9,8 @@ from pathlib import Path
 from threading import Lock
 from typing import NamedTuple
 
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
-from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.market.auction import Auction, Trade, find_clearing_block, read_auction
 from gridpact.apps.web.market.congestion import read_congestion
 from gridpact.apps.web.market.day import (

@@ -9,15 +9,15 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
 from litestar.response import Redirect
 
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.data.validators import label_validator
-from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.market.band import describe_band
 from gridpact.apps.web.market.community import read_cards, save_consent
 from gridpact.apps.web.market.page import compose_page
 from gridpact.apps.web.market.reader import MarketReader
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.site import Part
 
 
 @get("/", sync_to_thread=True)

@@ -9,10 +9,10 @@ from typing import TypeVar, TypeVarTuple
 from litestar import Response
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, only
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.data.folder import MarketFolder
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, only
 from gridpact.community.ledger_days import find_first_correctable_day
 from gridpact.community.member_types import Person
 from gridpact.core.model import Side

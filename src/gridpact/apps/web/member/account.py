@@ -13,9 +13,17 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import PermissionDeniedException
 from stdnum import iban
 
-from gridpact.apps.web import passwords, read_tokens
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.auth import (
+from gridpact.apps.web.credentials import passwords, read_tokens
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.credentials.passkeys import list_passkeys
+from gridpact.apps.web.credentials.passwords import PASSWORD_LETTERS, check_password
+from gridpact.apps.web.credentials.rate_limit import RateLimitError
+from gridpact.apps.web.credentials.second_factors import has_authenticator
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, only
+from gridpact.apps.web.member.access import MEMBERS_ONLY, NoMemberError, find_person
+from gridpact.apps.web.sign_in.auth import (
     HASHING,
     PASSWORD_RULE,
     describe_wait,
@@ -24,14 +32,6 @@ from gridpact.apps.web.auth import (
     require_account,
     start_session,
 )
-from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.member.access import MEMBERS_ONLY, NoMemberError, find_person
-from gridpact.apps.web.passkeys.store import list_passkeys
-from gridpact.apps.web.passwords import PASSWORD_LETTERS, check_password
-from gridpact.apps.web.rate_limit import RateLimitError
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, only
-from gridpact.apps.web.second_factor.store import has_authenticator
 from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.office import LEDGER
 from gridpact.community.views.members.export import export_member

@@ -10,11 +10,11 @@ from typing import Any, NamedTuple
 
 from litestar import Response
 
-from gridpact.apps.web.actions import identify_request, open_session
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.actions import identify_request, open_session
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import find_last_day, find_person, require_person
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.trading.member_devices import ReplaceInstructions
 from gridpact.community.member_types import Person

@@ -8,11 +8,11 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
 from gridpact.apps.web.member.agent import Agent, format_input, read_agent, submit_instructions
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.governance.allowance_terms import describe_allowance_terms
 from gridpact.community.views.trading.allowances import (
     has_allowances,

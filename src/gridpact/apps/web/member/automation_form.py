@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.member.instruction_form import (
     Field,
@@ -14,7 +15,6 @@ from gridpact.apps.web.member.instruction_form import (
     list_groups,
     read_changes,
 )
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.members.battery_plans import shares_at_common_prices
 from gridpact.community.members.preferences import Automation, read_preferences

@@ -14,8 +14,8 @@ from gridpact.apps.web.data.forecast import (
     forecast,
     list_cheapest_windows,
 )
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.time_axis import TimeAxis
-from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.energy_history.visible_days import AGE_DAYS_MAX
 from gridpact.core.text.formatting import NO_BREAK, get_price_unit
 from gridpact.core.text.translation import Message, Money

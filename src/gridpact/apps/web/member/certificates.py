@@ -14,7 +14,9 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person, list_sides
 from gridpact.apps.web.member.agent import Agent, read_agent, submit_instructions
 from gridpact.apps.web.member.instruction_form import (
@@ -24,8 +26,6 @@ from gridpact.apps.web.member.instruction_form import (
     list_groups,
     read_changes,
 )
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.views.trading.certificates import (
     CertificateAccount,
     find_first_final_day,

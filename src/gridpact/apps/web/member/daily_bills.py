@@ -11,9 +11,9 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.core.model import Bill, CreditNote
 from gridpact.ledger.app.proof_values import with_genesis
 from gridpact.ledger.kernel.proofs import proof_bytes

@@ -11,14 +11,14 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from nacl.utils import random
 
-from gridpact.apps.web.addresses import is_local
 from gridpact.apps.web.data.device_store import Devices
+from gridpact.apps.web.data.folder import MarketFolder
 from gridpact.apps.web.data.simulation import SimulationSource
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.addresses import is_local
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_person, require_person
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.trading.connections import name_meter
 from gridpact.community.trading.meters import plan_meter_key
 from gridpact.community.views.readings.devices import comparison

@@ -7,10 +7,10 @@ from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.member.prices import read_charges
-from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
 from gridpact.community.views.summary.types import Saving

@@ -8,10 +8,10 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.framework.rendering import download
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person
 from gridpact.apps.web.member.periods import Period
-from gridpact.apps.web.rendering import download
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.csv_files import csv_bytes
 from gridpact.community.views.energy.types import SlotQuality
 from gridpact.core.text.translation import Message

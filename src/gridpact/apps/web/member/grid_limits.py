@@ -10,9 +10,9 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person, list_sides
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import Side
 from gridpact.ledger.days.types import DayEnergy, energy_key

@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 import msgspec
 from msgspec import inspect
 
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.member.agent import format_input
 from gridpact.apps.web.member.instruction_labels import LABELS, SIDES, Label
 from gridpact.apps.web.member.limits import FIELDS as LIMITS

@@ -9,10 +9,10 @@ from urllib.parse import urlencode
 from litestar import Response, get
 
 from gridpact.apps.meter.investment import RANGES, Investment, estimate_member_earnings
-from gridpact.apps.web.forms import Form, build_form
+from gridpact.apps.web.framework.forms import Form, build_form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.views.energy_history.member_year import read_member_year
 from gridpact.core.text.translation import Message
 

@@ -13,8 +13,15 @@ from msgspec import UNSET
 from stdnum import iban
 from stdnum.ch import esr
 
-from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.checker import checker_page
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import (
+    RequestContext,
+    WebRequest,
+    get_context,
+    only,
+)
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.member.energy_chart import draw_document
 from gridpact.apps.web.member.payment_state import (
@@ -23,8 +30,6 @@ from gridpact.apps.web.member.payment_state import (
     sum_open_amounts,
     sum_payments,
 )
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.billing.issue_log import DOCUMENTS, issued_documents
 from gridpact.community.billing.pdf_files import repair_bics
 from gridpact.community.database.invoices import ClosedBill

@@ -5,11 +5,11 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import NamedTuple
 
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import find_person, list_sides
 from gridpact.apps.web.member.agent import Agent, change_instructions, format_input, read_agent
 from gridpact.apps.web.member.prices import Charges, read_charges
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.member_types import Person
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.model import FeePayer, Phase, Settlement, Side, SlotState

@@ -8,12 +8,12 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.params import FromQuery
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.member.periods import Length, Period
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.meter_names import NAME_LENGTH_MAX, NameMeters
 from gridpact.community.views.energy.types import MeteredEnergy, Totals
 from gridpact.community.views.members.meters import Meter, list_meters

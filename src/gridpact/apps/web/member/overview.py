@@ -8,6 +8,8 @@ from typing import Any
 from litestar import Response, get, route
 from litestar.params import FromQuery
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import (
     MEMBERS_ONLY,
     find_last_day,
@@ -26,10 +28,8 @@ from gridpact.apps.web.member.invoices import InvoiceRow, list_rows
 from gridpact.apps.web.member.payment_state import sum_open_amounts
 from gridpact.apps.web.member.periods import Length
 from gridpact.apps.web.member.schedule import offers_schedule
+from gridpact.apps.web.member.supplier_form import handle_supplier_form
 from gridpact.apps.web.member.supply.signing import open_reader
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.supplier_form import handle_supplier_form
 from gridpact.community.views.members.meters import list_meters
 
 

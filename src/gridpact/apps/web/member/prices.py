@@ -6,7 +6,7 @@ from datetime import UTC, date, timedelta
 from statistics import fmean
 from typing import NamedTuple
 
-from gridpact.apps.web.request_context import RequestContext
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.community.views.contracts.savings import add_vat
 from gridpact.core.model import FeePayer, Side, SlotState
 from gridpact.core.units import PERMILLE

@@ -8,7 +8,8 @@ from litestar import Router
 from litestar.handlers import HTTPRouteHandler
 from litestar.types import ExceptionHandlersMap
 
-from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.data.folder import MarketFolder
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.member import (
     account,
     allowances,
@@ -28,7 +29,6 @@ from gridpact.apps.web.member.access import NoMemberError, explain_missing_membe
 from gridpact.apps.web.member.energy_table import send_energy
 from gridpact.apps.web.member.supply import details, listing, offers
 from gridpact.apps.web.member.trading import page as trading
-from gridpact.apps.web.site import Part
 
 
 def build_member_parts(folder: MarketFolder) -> list[Part]:

@@ -11,12 +11,12 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.errors import explain_rejection, render_error
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.errors import explain_rejection, render_error
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.payments.bank import MarkDirectInvoice
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.payments.direct import read_direct_items

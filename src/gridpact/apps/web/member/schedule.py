@@ -10,7 +10,9 @@ from gridpact.apps.web.data.battery_plan import find_battery_plan
 from gridpact.apps.web.data.forecast import forecast_prices
 from gridpact.apps.web.data.outlook import build_outlook
 from gridpact.apps.web.data.spare_power import forecast_spare_power
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, find_person, list_sides
 from gridpact.apps.web.member.automation_form import build_automation_form, save_automation
 from gridpact.apps.web.member.best_time import PriceCurve, find_best_time
@@ -24,8 +26,6 @@ from gridpact.apps.web.member.schedule_charts import (
 )
 from gridpact.apps.web.member.spare_chart import summarize_spare_power
 from gridpact.apps.web.member.time_axis import TimeAxis
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.members.battery_reports import find_current_report
 from gridpact.community.views.trading.batteries import has_scheduled_battery
 from gridpact.core.model import Side

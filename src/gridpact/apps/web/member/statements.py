@@ -9,10 +9,10 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
 from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
 from gridpact.apps.web.member.payment_state import sum_open_amounts
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.views.books import labels
 from gridpact.community.views.books.member_statements import (
     compose_member_statements,

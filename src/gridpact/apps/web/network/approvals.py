@@ -7,12 +7,12 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, only
 from gridpact.apps.web.network.audit import AUDITORS
 from gridpact.apps.web.network.proposals import find_voter, open_duty_key, report_error
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.actions.governance import oversight
 from gridpact.community.actions.governance.approvals import answer_request
 from gridpact.community.governance.notice_summaries import summarize_notices

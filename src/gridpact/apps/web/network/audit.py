@@ -13,12 +13,12 @@ from zipfile import ZIP_DEFLATED, ZipFile
 from litestar import Litestar, Response, get, post
 from litestar.response import Redirect, Stream
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, only
+from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.network.records import list_check_codes, read_last_audit
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, only
-from gridpact.apps.web.site import Site
 from gridpact.community.office import LEDGER
 from gridpact.core.errors import GridpactError
 from gridpact.node.storage.store import DATABASE, GENESIS

@@ -8,11 +8,11 @@ from typing import Any
 from litestar import Response, get
 from litestar.params import FromPath, FromQuery
 
-from gridpact.apps.web.errors import render_error
+from gridpact.apps.web.framework.errors import render_error
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.network.audit import AUDITORS
 from gridpact.apps.web.network.contents import list_blocks, summarize_block, summarize_transaction
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.core.text.translation import Message
 
 BLOCKS_PER_PAGE, TRANSACTIONS_PER_PAGE = 50, 100

@@ -8,14 +8,19 @@ from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.data.validators import label_validator, rank_validator
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import (
+    RequestContext,
+    WebRequest,
+    get_context,
+    only,
+)
 from gridpact.apps.web.network import audit, records
 from gridpact.apps.web.network.contents import summarize_block
 from gridpact.apps.web.network.readings import read_reading_days
 from gridpact.apps.web.network.scene import NARROW, WIDE, draw_scene
 from gridpact.apps.web.network.status import NodeReport, ask_node, read_status
 from gridpact.apps.web.network.stories import list_stories
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.views.governance.anchoring import (
     AnchorStatus,
     compare_with_anchors,

@@ -13,10 +13,10 @@ from litestar.datastructures import UploadFile
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.forms import Form, build_form, get_form
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.forms import Form, build_form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, only
 from gridpact.community.actions.governance.voting import cast_vote, submit_proposal
 from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
 from gridpact.community.governance.fee_checks import list_unagreed_fees

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import date, datetime
 from typing import Any, NamedTuple
 
-from gridpact.apps.web.request_context import RequestContext
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.node.duty_key import has_duties
 from gridpact.operations.duty import OverdueWork

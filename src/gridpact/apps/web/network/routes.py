@@ -8,12 +8,12 @@ from typing import Any, NamedTuple
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.network import approvals, audit, lookup, page, proposals
 from gridpact.apps.web.network.contents import list_blocks
 from gridpact.apps.web.network.status import NodeReport, ask_node, read_status
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.site import Part
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.operations.erasures import list_outstanding, read_requests
 from gridpact.operations.governance import list_market_runners

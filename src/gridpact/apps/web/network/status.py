@@ -6,12 +6,12 @@ from typing import Any, Literal, NamedTuple
 
 from litestar.concurrency import sync_to_thread
 
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.health import read_health
 from gridpact.apps.web.network.audit import AUDITORS
 from gridpact.apps.web.network.proposals import find_voter
 from gridpact.apps.web.network.records import list_overdue_work, read_last_audit
 from gridpact.apps.web.network.validators import ValidatorSet, read_validators
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.governance.summaries import summarize_proposals
 from gridpact.community.payments.approval_summaries import list_waiting_approvals
 from gridpact.consensus.engines import ENGINES

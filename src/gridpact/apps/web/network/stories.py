@@ -14,7 +14,7 @@ from gridpact.ledger.kernel.blocks import Record, record_hash
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.apps.web.request_context import RequestContext
+    from gridpact.apps.web.framework.request_context import RequestContext
     from gridpact.core.text.translation import Message
     from gridpact.node.storage.store import LedgerStore
     from gridpact.operations.view import StoreView

@@ -8,11 +8,11 @@ from datetime import date, datetime
 from enum import IntEnum, auto
 from typing import NamedTuple
 
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.market.auction import read_auction
 from gridpact.apps.web.market.privacy import is_anonymous
 from gridpact.apps.web.market.reader import MARGINAL_PRICING
 from gridpact.apps.web.network.contents import get_category
-from gridpact.apps.web.request_context import RequestContext
 from gridpact.core.codec import decode
 from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.core.text.formatting import get_price_unit

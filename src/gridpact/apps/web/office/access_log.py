@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager
 
-from gridpact.apps.web.request_context import RequestContext
-from gridpact.apps.web.submissions import name_author
+from gridpact.apps.web.framework.request_context import RequestContext
+from gridpact.apps.web.framework.submissions import name_author
 from gridpact.community.actions.access_log import log_access_change
 from gridpact.community.actions.requests import Request
 from gridpact.core.text.translation import Message

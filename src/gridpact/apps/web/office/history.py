@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from litestar import Response, get
 
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, only
 from gridpact.apps.web.network.audit import AUDITORS, PATH
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.database.requests import LoggedRequest
 from gridpact.community.views.history import describe_outcome, list_requests
 from gridpact.core.text.translation import Message

@@ -9,17 +9,17 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.accounts import Account, Role
-from gridpact.apps.web.auth import FRESH_S, require_fresh_sign_in
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.credentials import second_factor_policy as policy
+from gridpact.apps.web.credentials.accounts import Account, Role
+from gridpact.apps.web.credentials.roles import EXPLANATIONS, LABELS
+from gridpact.apps.web.credentials.second_factors import set_required
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.office.access_log import log_change
 from gridpact.apps.web.office.members.access import ACCESS, can_mail, mail_link, show_link
 from gridpact.apps.web.office.members.lookup import PATH
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.roles import EXPLANATIONS, LABELS
-from gridpact.apps.web.second_factor import policy
-from gridpact.apps.web.second_factor.store import set_required
+from gridpact.apps.web.sign_in.auth import FRESH_S, require_fresh_sign_in
 from gridpact.community.invoicing import Party
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

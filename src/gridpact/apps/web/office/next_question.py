@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.community.actions.types import ActionOutcome, Result
 from gridpact.community.views.corrections.questions import list_timeline_questions
 

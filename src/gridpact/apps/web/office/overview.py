@@ -8,13 +8,13 @@ from typing import Any
 from litestar import Response, get
 from litestar.params import FromQuery
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
+from gridpact.apps.web.office.books.money import list_months, plot_money, summarize_bank_account
 from gridpact.apps.web.office.members.listing import list_tabs
 from gridpact.apps.web.office.members.rows import list_rows
 from gridpact.apps.web.office.readings.calendar import build_month
-from gridpact.apps.web.office.reports.money import list_months, plot_money, summarize_bank_account
 from gridpact.apps.web.office.tasks import list_open_tasks
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.views.books.cash_flow import shift_month
 from gridpact.community.views.energy.types import Totals, sum_by_month
 from gridpact.community.views.payments.open_amounts import list_debts

@@ -7,10 +7,10 @@ from typing import Any
 from litestar import Response, get
 from litestar.params import FromQuery
 
-from gridpact.apps.web.actions import JOB_PATH
-from gridpact.apps.web.errors import list_problems
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import SESSION, WebRequest, get_context
+from gridpact.apps.web.framework.actions import JOB_PATH
+from gridpact.apps.web.framework.errors import list_problems
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import SESSION, WebRequest, get_context
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message
 

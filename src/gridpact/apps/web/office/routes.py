@@ -11,11 +11,14 @@ from litestar.exceptions.http_exceptions import RequestEntityTooLarge
 from litestar.response import Redirect
 from litestar.types import ControllerRouterHandler
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.errors import explain_rejection
-from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.data.folder import MarketFolder
+from gridpact.apps.web.framework.errors import explain_rejection
+from gridpact.apps.web.framework.request_context import only
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office import logins
 from gridpact.apps.web.office.billing import routes as billing
+from gridpact.apps.web.office.books import routes as reports
 from gridpact.apps.web.office.contracts import routes as contracts
 from gridpact.apps.web.office.history import show_history
 from gridpact.apps.web.office.launch import routes as launch
@@ -24,12 +27,9 @@ from gridpact.apps.web.office.overview import show_overview
 from gridpact.apps.web.office.payments import routes as payments
 from gridpact.apps.web.office.progress import show_job
 from gridpact.apps.web.office.readings import routes as readings
-from gridpact.apps.web.office.reports import routes as reports
 from gridpact.apps.web.office.settings import recovery
 from gridpact.apps.web.office.settings import routes as settings
 from gridpact.apps.web.office.task_board import TaskBoard
-from gridpact.apps.web.request_context import only
-from gridpact.apps.web.site import Part
 from gridpact.core.errors import GridpactError, InputError
 
 DEMO_BYTES_MAX = 10 * 2**20

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
-from gridpact.apps.web.request_context import WebRequest
+from gridpact.apps.web.framework.request_context import WebRequest
 
 PAGE_ROWS = 50
 Row = TypeVar("Row")

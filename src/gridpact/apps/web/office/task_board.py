@@ -7,15 +7,15 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from datetime import datetime
 from threading import Lock
 
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.network import tasks as network
+from gridpact.apps.web.data.folder import MarketFolder
+from gridpact.apps.web.office import network_tasks as network
 from gridpact.apps.web.office.billing import tasks as billing
+from gridpact.apps.web.office.books import tasks as reports
 from gridpact.apps.web.office.contracts import tasks as contracts
 from gridpact.apps.web.office.launch import tasks as launch
 from gridpact.apps.web.office.members import tasks as members
 from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.apps.web.office.readings import tasks as readings
-from gridpact.apps.web.office.reports import tasks as reports
 from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.readings.inbox import list_held

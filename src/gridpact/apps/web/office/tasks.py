@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.core.text.translation import Message
 
 _URGENCY = {"bad": 0, "ok": 1, "wait": 2}

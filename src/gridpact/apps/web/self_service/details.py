@@ -7,12 +7,12 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import find_late_billed_day, require_person
 from gridpact.apps.web.office.members.labels import describe_value
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.change_requests import WithdrawChange
 from gridpact.community.actions.members.preferences import SavePreferences
 from gridpact.community.actions.types import Action

@@ -8,14 +8,14 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.applications import digest_mandate, read_consent
-from gridpact.apps.web.auth import require_fresh_sign_in
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.office.members.labels import describe_value
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.public.applications import digest_mandate, read_consent
 from gridpact.apps.web.self_service.details import PATH, try_action
+from gridpact.apps.web.sign_in.auth import require_fresh_sign_in
 from gridpact.community.actions.members.change_requests import RequestChange
 from gridpact.community.actions.members.registration.admission import compose_mandate
 from gridpact.community.ledger_days import find_first_correctable_day

@@ -13,13 +13,13 @@ from litestar.exceptions import HTTPException
 
 from gridpact.apps.web.app import BODY_BYTES_MAX, add_headers, prepare_request
 from gridpact.apps.web.assets import send_asset
-from gridpact.apps.web.auth import choose_language
-from gridpact.apps.web.errors import explain_bug
+from gridpact.apps.web.framework.errors import explain_bug
+from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.setup import pages, restore_pages
 from gridpact.apps.web.setup.last_steps import RECOVERY
 from gridpact.apps.web.setup.restorer import Restorer
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.apps.web.site import Site
+from gridpact.apps.web.sign_in.auth import choose_language
 from gridpact.node.signer.keyfile import SigningKey
 
 

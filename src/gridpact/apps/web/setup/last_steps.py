@@ -6,16 +6,16 @@ from typing import Any
 
 from litestar import Response, Router, get, post
 
-from gridpact.apps.web import target_form
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.errors import list_problems
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.errors import list_problems
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, only
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.launch.switching import list_switch_steps
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.apps.web.office.settings import target_form
 from gridpact.apps.web.setup.steps import STEPS
-from gridpact.apps.web.site import Part
 from gridpact.community.actions.backups.office_copy import ChooseTarget, check_choice
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.backups.targets.types import Target

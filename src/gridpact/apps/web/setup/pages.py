@@ -15,19 +15,19 @@ from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 from litestar.types import ControllerRouterHandler
 
-from gridpact.apps.web.accounts import SIGNED_IN_S
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.credentials.accounts import SIGNED_IN_S
+from gridpact.apps.web.credentials.passwords import PASSWORD_LETTERS
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.proxy import ForeignRequestError
+from gridpact.apps.web.framework.rendering import make_cookie
+from gridpact.apps.web.framework.request_context import LANGUAGE, SESSION, WebRequest
+from gridpact.apps.web.framework.templating import build_environment
 from gridpact.apps.web.office.settings.controls import Day, Flag
 from gridpact.apps.web.office.settings.fields import Field, list_fields
 from gridpact.apps.web.office.settings.steps import format_value
-from gridpact.apps.web.passwords import PASSWORD_LETTERS
-from gridpact.apps.web.proxy import ForeignRequestError
-from gridpact.apps.web.rendering import make_cookie
-from gridpact.apps.web.request_context import LANGUAGE, SESSION, WebRequest
 from gridpact.apps.web.setup.last_steps import RECOVERY
 from gridpact.apps.web.setup.steps import FORMS, STEPS
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.apps.web.templating import build_environment
 from gridpact.apps.web.words import LANGUAGES, Words, language_for
 from gridpact.core.errors import GridpactError, Problem
 from gridpact.core.text.translation import Message, Translator

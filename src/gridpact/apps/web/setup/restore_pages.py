@@ -15,11 +15,11 @@ from litestar.exceptions.http_exceptions import RequestEntityTooLarge
 from litestar.params import FromQuery
 from litestar.response import Redirect
 
-from gridpact.apps.web import target_form
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.request_context import WebRequest
 from gridpact.apps.web.office.progress import FIRST_S, LATER_S
+from gridpact.apps.web.office.settings import target_form
 from gridpact.apps.web.office.settings.backups.stored import UPLOAD_BYTES_MAX
-from gridpact.apps.web.request_context import WebRequest
 from gridpact.apps.web.setup.pages import RESTORE, RESTORE_STATE, render_page, require_link
 from gridpact.apps.web.setup.restorer import ArchiveSource, Attempt, CopySource, Restorer
 from gridpact.community.actions.backups.restoration import Restoration

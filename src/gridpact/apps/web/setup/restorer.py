@@ -14,11 +14,11 @@ from typing import IO, Any
 
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.errors import list_problems
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.errors import list_problems
+from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.server import first_invitation
 from gridpact.apps.web.setup.wizard import Wizard
-from gridpact.apps.web.site import Site
 from gridpact.community.actions.backups.restoration import Restoration, stage_backup, stage_copy
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.findings import Finding

@@ -12,8 +12,8 @@ from secrets import token_urlsafe
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
-from gridpact.apps.web import accounts, passwords
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.credentials import accounts, passwords
+from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.office.settings.fields import Group, list_fields, read_values
 from gridpact.apps.web.office.settings.market_fields import read_terms, reject_terms
 from gridpact.apps.web.setup.steps import DEFAULTS, FORMS, TRADING, build_groups

@@ -34,7 +34,7 @@ from tests.unit.apps.web.office_client import clicking, press, send_files, words
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.apps.web.accounts import FILE, Accounts, Role
+from gridpact.apps.web.credentials.accounts import FILE, Accounts, Role
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.actions.backups.office_copy import ChooseTarget, ReleaseFiles
 from gridpact.community.actions.backups.office_key import new_code

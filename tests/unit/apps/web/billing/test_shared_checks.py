@@ -17,8 +17,8 @@ from tests.unit.apps.web.office_client import clicking, press, words_of
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions.backups.office_copy import ChooseTarget, ReleaseFiles
 from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import update_target

@@ -8,9 +8,9 @@ from tests.support.site_client import connect
 from tests.unit.apps.web.history.conftest import DAYS, ZONE
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords, read_tokens
-from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.api.household import PATH
+from gridpact.apps.web.credentials import passwords, read_tokens
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
 from gridpact.apps.web.data.forecast import ForecastHour, find_best_hours, forecast, forecast_prices
 from gridpact.core.model import Phase, SlotState, SlotTariff

@@ -26,9 +26,9 @@ from tests.unit.apps.web.launch.conftest import list_done, list_marks
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import address_test
-from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.public import address_test
 from gridpact.apps.web.server import Place, run_app
 from gridpact.apps.web.setup.app import SetupApp
 from gridpact.apps.web.setup.wizard import Wizard

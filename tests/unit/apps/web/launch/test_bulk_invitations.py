@@ -15,8 +15,8 @@ from tests.unit.apps.web.launch.conftest import (
 )
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.office.launch import invitations
 from gridpact.community.views.mail.letters import Link
 from gridpact.core.units import SECONDS_PER_DAY

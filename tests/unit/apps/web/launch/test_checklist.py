@@ -15,8 +15,8 @@ from tests.unit.apps.web.members.conftest import change_settings, list_invalid_f
 from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.legal import COOKIES
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.public.legal import COOKIES
 from gridpact.community.actions.backups.schedule import Schedule, run_backup, save_schedule
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.invoicing.tax_profile import load_shipped_profiles

@@ -13,8 +13,8 @@ from tests.support.site_client import connect
 from tests.unit.apps.web.conftest import PASSWORD, join
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.second_factor.store import STEP_S, build_totp
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.credentials.second_factors import STEP_S, build_totp
 
 ACCESS, FACTORS = "/office/members/access", "/account/second-factor"
 

@@ -15,10 +15,10 @@ from tests.unit.apps.web.conftest import PASSWORD, join, sign_in
 
 from gridpact.apps import web
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import drafts
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.auth import FRESH_S
-from gridpact.apps.web.form_filling import fill_form
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework import drafts
+from gridpact.apps.web.framework.form_filling import fill_form
+from gridpact.apps.web.sign_in.auth import FRESH_S
 from gridpact.community.members.change_requests import list_pending_requests
 
 ADDRESS, BANK, SEND = "/me/details/address", "/me/details/bank", "Send request"

@@ -9,8 +9,8 @@ from lxml import html
 from tests.support import trading_invoices
 from tests.unit.apps.web.office_client import clicking
 
+from gridpact.apps.web.credentials.rate_limit import FREE
 from gridpact.apps.web.duties import build_roster
-from gridpact.apps.web.rate_limit import FREE
 from gridpact.community.actions.backups import office_key
 from gridpact.community.office import KEY, Office
 from gridpact.community.trading import agents

@@ -16,9 +16,9 @@ from typer.testing import CliRunner
 
 from gridpact.apps.cli import app as cli
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords, read_tokens
-from gridpact.apps.web.restored_accounts import open_accounts
-from gridpact.apps.web.second_factor.store import create_backup_codes, use_backup_code
+from gridpact.apps.web.credentials import passwords, read_tokens
+from gridpact.apps.web.credentials.restored_accounts import open_accounts
+from gridpact.apps.web.credentials.second_factors import create_backup_codes, use_backup_code
 from gridpact.community.actions.backups.archives import stream_archive
 from gridpact.community.actions.backups.folders import back_up
 from gridpact.community.backups.restore import LOST_DECISIONS, MARK, finish_restore

@@ -7,8 +7,8 @@ from lxml import html
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.logins.conftest import ACCESS
 
-from gridpact.apps.web import passwords, read_tokens
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import passwords, read_tokens
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.database.requests import select_requests
 from gridpact.core.errors import InputError
 

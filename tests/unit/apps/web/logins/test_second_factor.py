@@ -9,14 +9,15 @@ import pytest
 from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.logins.conftest import ACCESS, FACTORS
 
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Accounts, Role
-from gridpact.apps.web.auth import FRESH_S
-from gridpact.apps.web.passkeys.store import Passkey, list_passkeys, save_passkey
-from gridpact.apps.web.rate_limit import FIRST_PAUSE_S, FREE
-from gridpact.apps.web.second_factor import policy, store
-from gridpact.apps.web.second_factor.pages import ENROLMENT_S
-from gridpact.apps.web.second_factor.policy import SECOND_STEP_S
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials import second_factor_policy as policy
+from gridpact.apps.web.credentials import second_factors as store
+from gridpact.apps.web.credentials.accounts import Accounts, Role
+from gridpact.apps.web.credentials.passkeys import Passkey, list_passkeys, save_passkey
+from gridpact.apps.web.credentials.rate_limit import FIRST_PAUSE_S, FREE
+from gridpact.apps.web.credentials.second_factor_policy import SECOND_STEP_S
+from gridpact.apps.web.sign_in.auth import FRESH_S
+from gridpact.apps.web.sign_in.second_factor import ENROLMENT_S
 from gridpact.community.database.requests import select_requests
 
 CODE, NEW = "/sign-in/code", "another password"

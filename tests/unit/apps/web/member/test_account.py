@@ -16,8 +16,8 @@ from tests.unit.apps.web.conftest import PASSWORD, join, sign_in
 from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web.accounts import FILE, Role
-from gridpact.apps.web.passwords import RESET_S
+from gridpact.apps.web.credentials.accounts import FILE, Role
+from gridpact.apps.web.credentials.passwords import RESET_S
 from gridpact.community.office import SETTINGS
 
 ADDRESS, MAIL_PASSWORD, NEW = "https://energie.example.org", "nur-für-den-Test§", "apple tree 2026"

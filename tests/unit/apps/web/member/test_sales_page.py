@@ -9,7 +9,7 @@ from tests.support.sales_market import ADA_TO_SOL, BEN_TO_ROSA, BEN_TO_SOL, GIFT
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.database.sales import make_sales_reference
 from gridpact.community.office import KEY

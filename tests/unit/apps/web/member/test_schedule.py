@@ -18,7 +18,7 @@ from tests.support.trading_community import found, run
 from tests.unit.apps.web.member.member_client import browse, switch_member
 
 from gridpact.apps.client.messages import compute_request_digest
-from gridpact.apps.web.templating import build_environment
+from gridpact.apps.web.framework.templating import build_environment
 from gridpact.apps.web.words import Words
 from gridpact.community.members.battery_reports import (
     extend_battery_history,

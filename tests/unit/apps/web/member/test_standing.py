@@ -18,7 +18,7 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.node.privacy.export import export_participant

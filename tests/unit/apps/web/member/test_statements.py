@@ -11,7 +11,7 @@ from tests.unit.apps.web.member.member_client import browse, switch_member
 from tests.unit.apps.web.member.test_invoice_pages import pay
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions.billing.issuance.cancellation import cancel
 from gridpact.community.office import Office
 

@@ -13,7 +13,7 @@ from tests.support.trading_invoices import catch_up, report, sign_contract, star
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web import passwords
+from gridpact.apps.web.credentials import passwords
 from gridpact.apps.web.member import agent
 from gridpact.apps.web.member.instruction_form import build_form, list_groups, read_changes
 from gridpact.community.members.directory import read_people

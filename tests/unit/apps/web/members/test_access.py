@@ -11,8 +11,8 @@ from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.members.conftest import change_settings, list_invalid_fields, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 
 
 def read_token(page):

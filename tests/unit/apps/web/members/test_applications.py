@@ -11,8 +11,8 @@ from tests.unit.apps.web.conftest import join, sign_in
 from tests.unit.apps.web.members.conftest import change_settings, list_invalid_fields, submit
 from tests.unit.apps.web.office_client import words_of
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.rate_limit import FREE
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.credentials.rate_limit import FREE
 from gridpact.community.invoicing.types import Mandate
 from gridpact.community.members.applications import (
     FILE,

@@ -17,8 +17,8 @@ from tests.support.sepa_office import ADA_IBAN, NEW_IBAN, Run
 from tests.unit.apps.web.members.conftest import change_settings, list_invalid_fields, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.auth import FRESH_S
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.sign_in.auth import FRESH_S
 from gridpact.community.members.change_requests import list_own_requests
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.preferences import Preferences, read_preferences

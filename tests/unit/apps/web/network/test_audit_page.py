@@ -13,7 +13,7 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.web.conftest import join, sign_in
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.data.audits import AuditResult, AuditRunner
 from gridpact.community.actions.members.erasure import forget
 from gridpact.node.verification.audit import audit_ledger

@@ -15,9 +15,10 @@ from tests.support.waiting import HANG_S
 from tests.support.web_forms import read_form
 from tests.unit.apps.web.office_client import clicking, ended, words_of
 
-from gridpact.apps.web import forms, passwords
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.forms import build_form
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework import forms
+from gridpact.apps.web.framework.forms import build_form
 from gridpact.apps.web.office import progress
 from gridpact.community.actions.billing import documents as billing
 from gridpact.community.actions.books import entries

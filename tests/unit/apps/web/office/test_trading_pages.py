@@ -10,8 +10,8 @@ from tests.support.trading_invoices import list_documents, report, start, trade,
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import FILE, Accounts, Role
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import FILE, Accounts, Role
 from gridpact.apps.web.network.audit import PATH as AUDIT
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.community.office import Office

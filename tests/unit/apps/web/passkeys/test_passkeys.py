@@ -8,10 +8,10 @@ from base64 import urlsafe_b64encode
 import pytest
 from tests.unit.apps.web.conftest import PASSWORD
 
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Accounts, Role
-from gridpact.apps.web.passkeys.challenges import VALID_S, Challenges
-from gridpact.apps.web.passkeys.store import Passkey, list_passkeys, save_passkey
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Accounts, Role
+from gridpact.apps.web.credentials.challenges import VALID_S, Challenges
+from gridpact.apps.web.credentials.passkeys import Passkey, list_passkeys, save_passkey
 
 
 def test_a_challenge_is_for_one_account_once_and_for_minutes():

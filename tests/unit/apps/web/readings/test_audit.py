@@ -26,10 +26,10 @@ from tests.support.node_runs import advance, at
 from tests.support.operator_messages import consumption_record, list_starts
 from tests.unit.apps.web.office_client import clicking, send_files
 
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.cash_audit import COMPARISON
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.data import uploads
+from gridpact.apps.web.framework.cash_audit import COMPARISON
 from gridpact.community.actions.readings.imports.importer import import_of
 from gridpact.community.billing.day_endings import plan_endings
 from gridpact.community.office import Office

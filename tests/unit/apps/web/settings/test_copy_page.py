@@ -15,8 +15,8 @@ from tests.unit.apps.web.launch.conftest import list_done
 from tests.unit.apps.web.office_client import clicking, ended
 from tests.unit.apps.web.settings.test_backups import NIGHT, NO_COPY, PATH, list_titles, schedule
 
-from gridpact.apps.web.forms import Form
-from gridpact.apps.web.target_form import ADDRESS, PASSWORD, USER, read_target
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.office.settings.target_form import ADDRESS, PASSWORD, USER, read_target
 from gridpact.community.actions.backups import target_copier
 from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import update_target

@@ -22,8 +22,8 @@ from tests.support.web_forms import read_errors, read_form, submit
 from tests.support.wizard_client import PASSPHRASE, PASSWORD, SECRETS, answer, serve
 from tests.unit.apps.web.office_client import ended, press, send_files, words_of
 
-from gridpact.apps.web import accounts, passwords
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials import accounts, passwords
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.setup import restore_pages, restorer
 from gridpact.apps.web.setup.wizard import Wizard
 from gridpact.community.actions.backups.archives import stream_archive

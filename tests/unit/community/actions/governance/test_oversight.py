@@ -18,9 +18,9 @@ from tests.unit.apps.web.office_client import press, words_of
 
 from gridpact.apps.cli.validators.oversight import print_pending
 from gridpact.apps.sites.folder import open_site
-from gridpact.apps.web import passwords
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.network.tasks import list_tasks
+from gridpact.apps.web.credentials import passwords
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.office.network_tasks import list_tasks
 from gridpact.community.actions.governance.oversight import plan_release, release_readings
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.community.witness.duty import WitnessRoster

@@ -20,9 +20,9 @@ from tests.unit.apps.web.office_client import clicking, press, words_of
 from tests.unit.apps.web.test_devices import Device, hand_in
 
 from gridpact import Community
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.credentials.passwords import find_invited
 from gridpact.apps.web.data.device_store import Devices
-from gridpact.apps.web.passwords import find_invited
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.views.members.export import export_member

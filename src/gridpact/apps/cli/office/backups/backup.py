@@ -76,7 +76,7 @@ def confirm_restore(
 
     Example: `gridpact community confirm-restore sonnfeld --last-number 2026-0042`
     """
-    from gridpact.apps.web.restored_accounts import end_restored_access
+    from gridpact.apps.web.credentials.restored_accounts import end_restored_access
     from gridpact.community.actions.settings.edits import ConfirmRestore
     from gridpact.community.billing.issue_log import Numbering
     from gridpact.community.invoicing.references import parse_issuer

@@ -63,7 +63,7 @@ def restore(
 
     Example: `gridpact community restore sonnfeld /media/usb`
     """
-    from gridpact.apps.web.restored_accounts import end_restored_access
+    from gridpact.apps.web.credentials.restored_accounts import end_restored_access
     from gridpact.community.backups.restore import read_restore
     from gridpact.community.backups.targets.local_state import read_choice
 

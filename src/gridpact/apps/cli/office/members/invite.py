@@ -43,12 +43,12 @@ def invite(
     import time
     from datetime import datetime
 
-    from gridpact.apps.web.accounts import Role
-    from gridpact.apps.web.addresses import is_local
-    from gridpact.apps.web.invitations import invite as invite_person
-    from gridpact.apps.web.restored_accounts import open_accounts
-    from gridpact.apps.web.roles import describe_invitation
-    from gridpact.apps.web.validator_invitations import invite as invite_party
+    from gridpact.apps.web.credentials.accounts import Role
+    from gridpact.apps.web.credentials.invitations import invite as invite_person
+    from gridpact.apps.web.credentials.restored_accounts import open_accounts
+    from gridpact.apps.web.credentials.roles import describe_invitation
+    from gridpact.apps.web.credentials.validator_invitations import invite as invite_party
+    from gridpact.apps.web.framework.addresses import is_local
     from gridpact.community.actions.access_log import log_access_change
     from gridpact.community.actions.requests import Request, get_system_user
     from gridpact.community.members.directory import read_people

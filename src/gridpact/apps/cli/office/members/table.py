@@ -102,7 +102,7 @@ def forget(
 
     Example: `gridpact community forget sonnfeld "Ben Kern"`
     """
-    from gridpact.apps.web.erasure import remove_forgotten
+    from gridpact.apps.web.data.erasure import remove_forgotten
     from gridpact.community.actions.members.edits import EraseMember
     from gridpact.community.office import command_line
 

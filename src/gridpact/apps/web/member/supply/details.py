@@ -9,14 +9,14 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.errors import render_error
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.errors import render_error
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY
 from gridpact.apps.web.member.supply.listing import list_estimates
 from gridpact.apps.web.member.supply.reader import PATH, ContractReader, Row
 from gridpact.apps.web.member.supply.signing import Action, find_obstacle, open_reader, submit
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.contracts.clauses import list_clauses
 from gridpact.community.contracts.notices import (

@@ -7,11 +7,11 @@ from datetime import timedelta
 
 from litestar import Response, get
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY
 from gridpact.apps.web.member.supply.reader import PATH, ContractReader, Row
 from gridpact.apps.web.member.supply.signing import find_obstacle, open_reader
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.contracts.listing import check_vat_status, has_price
 from gridpact.community.contracts.supplier_duties import list_duty_warnings
 from gridpact.community.member_types import Holding

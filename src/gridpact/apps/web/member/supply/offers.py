@@ -7,13 +7,13 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY
 from gridpact.apps.web.member.supply.listing import list_free_shares, list_own_warnings
 from gridpact.apps.web.member.supply.reader import ContractReader
 from gridpact.apps.web.member.supply.signing import find_obstacle, open_reader, submit
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.contracts import steps as actions
 from gridpact.community.contracts.clauses import choose_clauses, list_clauses, suggest_notice_days
 from gridpact.community.mail.server import address_of

@@ -7,12 +7,12 @@ from typing import Any
 
 from litestar import Response
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.member.supply.reader import PATH, ContractReader
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.contracts.signing import SignContractStep, SignedStep
 from gridpact.community.members.keys import is_key_suspended
 from gridpact.community.office import Office

@@ -8,10 +8,10 @@ from datetime import date
 from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.energy_chart import SMALL_HEIGHT, UNITS, DayAxis, build_day_axis
 from gridpact.apps.web.member.prices import read_charges
 from gridpact.apps.web.member.trading.positions import Position
-from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import Side
 from gridpact.core.text.translation import Translator

@@ -11,7 +11,9 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromQuery
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_person, list_sides
 from gridpact.apps.web.member.agent import Agent, read_agent, submit_instructions
 from gridpact.apps.web.member.energy import EnergyReader
@@ -26,10 +28,8 @@ from gridpact.apps.web.member.periods import Period
 from gridpact.apps.web.member.prices import read_charges
 from gridpact.apps.web.member.trading.day import read_trading_day
 from gridpact.apps.web.member.trading.positions import Position, read_positions
+from gridpact.apps.web.member.trading.standing import describe_own_standing
 from gridpact.apps.web.member.trading.vote import describe_vote, save_vote
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.standing import describe_own_standing
 from gridpact.community.views.trading.standing import has_standings
 from gridpact.core.model import Side
 from gridpact.core.text.translation import Message

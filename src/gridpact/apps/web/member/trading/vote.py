@@ -6,11 +6,11 @@ from typing import Any
 
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.actions import perform
 from gridpact.apps.web.data.validators import label_validator
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import find_last_day, require_person
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.governance.elections import CastVote, find_obstacle
 from gridpact.community.members.keys import holds_own_key
 from gridpact.community.views.governance.elections import (

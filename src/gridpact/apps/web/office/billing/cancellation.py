@@ -9,11 +9,11 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import start
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.amounts import build_rows
 from gridpact.apps.web.office.billing.periods import PATH
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing.documents import CancelDocument
 from gridpact.community.findings import list_stops
 from gridpact.core.errors import InputError

@@ -12,8 +12,10 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import report, start
-from gridpact.apps.web.forms import PREVIEW_UPDATED, Form, build_form, get_form
+from gridpact.apps.web.framework.actions import report, start
+from gridpact.apps.web.framework.forms import PREVIEW_UPDATED, Form, build_form, get_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.amounts import (
     DocumentRow,
     build_rows,
@@ -22,8 +24,6 @@ from gridpact.apps.web.office.billing.amounts import (
 )
 from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.types import Plan
 from gridpact.community.billing.design import read_design, read_logo

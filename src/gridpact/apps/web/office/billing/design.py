@@ -9,12 +9,12 @@ from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import UploadFile
 
-from gridpact.apps.web.actions import perform
 from gridpact.apps.web.data.uploads import FILE_BYTES_MAX
-from gridpact.apps.web.forms import Form, build_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, build_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.periods import PATH
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing.documents import SaveDesign
 from gridpact.community.billing.design import Design, build_sample, read_design, read_logo
 from gridpact.community.billing.mail import compose_body

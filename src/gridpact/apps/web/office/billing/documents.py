@@ -11,6 +11,8 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery
 from pypdf import PdfWriter
 
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.amounts import (
     DocumentRow,
     build_rows,
@@ -21,8 +23,6 @@ from gridpact.apps.web.office.billing.amounts import (
 from gridpact.apps.web.office.billing.mail import describe_delivery
 from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.billing.mail import by_hand, letters_of
 from gridpact.community.views.backups.office_copy import require_copied

@@ -8,13 +8,13 @@ from litestar import post
 from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import perform, report, start
-from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import perform, report, start
+from gridpact.apps.web.framework.addresses import own_path
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.periods import PATH, Period
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing.documents import MarkDelivered, SendDocuments
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.billing.mail import (

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from litestar import Response, get
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.amounts import Totals, sum_documents
 from gridpact.apps.web.office.billing.periods import Period, check_periods, iterate_periods
 from gridpact.apps.web.office.billing.tasks import list_tasks
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.readings.quality import describe_preliminary
 from gridpact.community.trading.market_days import explain_open_days
 from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days

@@ -8,12 +8,12 @@ from urllib.parse import urlencode
 from litestar import post
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.addresses import own_path
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.addresses import own_path
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest
 from gridpact.apps.web.office.tasks import Task
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest
 from gridpact.community.actions.questions import LeaveAsItIs, hash_question
 from gridpact.community.views.questions import list_questions
 from gridpact.core.text.translation import Message

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.billing import (
     cancellation,
     close,
-    corrections,
     design,
     documents,
     mail,
@@ -17,7 +17,7 @@ from gridpact.apps.web.office.billing import (
     unrecorded,
 )
 from gridpact.apps.web.office.billing.run_watcher import watch_runs
-from gridpact.apps.web.site import Part
+from gridpact.apps.web.office.corrections import pages as corrections
 
 
 def build_part(_: Community) -> Part:

@@ -9,18 +9,18 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import identify_request, open_session, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import identify_request, open_session, start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
 from gridpact.apps.web.office.billing import run_state
 from gridpact.apps.web.office.billing.amounts import build_rows, sum_documents
 from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.payments.statements import book_or_preview
 from gridpact.apps.web.office.run_link import locate_run
 from gridpact.apps.web.office.tasks import list_open_tasks
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.backups.schedule import read_schedule
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import (

@@ -32,7 +32,7 @@ from gridpact.core.errors import InputError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from gridpact.apps.web.folder import MarketFolder
+    from gridpact.apps.web.data.folder import MarketFolder
     from gridpact.community.payments.balances import Due
     from gridpact.community.views.payments.finances import Finances
     from gridpact.community.views.snapshot import Snapshot

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.office.billing import run_state
 from gridpact.apps.web.office.members.lookup import PATH as MEMBERS
 from gridpact.apps.web.office.run_link import locate_run
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from litestar import Litestar
 
     from gridpact.apps.web.data.community import Community
-    from gridpact.apps.web.site import Site
+    from gridpact.apps.web.framework.site import Site
     from gridpact.community.office import Office
 
 POLL_S = 20

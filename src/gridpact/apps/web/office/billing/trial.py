@@ -11,10 +11,10 @@ from litestar.params import FromPath
 from litestar.response import Redirect
 
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.periods import PATH
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.views.billing.trial import assume_billed, compare_totals
 from gridpact.core.errors import InputError

@@ -9,12 +9,12 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery
 
-from gridpact.apps.web.actions import start
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.forms import build_form, get_form
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.forms import build_form, get_form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.backups.unrecorded import RecoverDocuments, ReverseEntries
 from gridpact.community.views.backups import unrecorded as view
 from gridpact.core.errors import InputError, Problem

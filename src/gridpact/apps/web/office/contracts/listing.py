@@ -10,9 +10,9 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.contracts.listing import (
     ContractRow,
     list_contract_rows,

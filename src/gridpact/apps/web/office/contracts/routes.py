@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.contracts import listing, steps
-from gridpact.apps.web.site import Part
 
 
 def build_part(_: Community) -> Part:

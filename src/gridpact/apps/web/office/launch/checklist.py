@@ -8,18 +8,18 @@ from typing import Any, NamedTuple
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.address_test import check_public_address
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.credentials import second_factor_policy as policy
+from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.proxy import Fault
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.office.launch.logins import list_logins
 from gridpact.apps.web.office.launch.tasks import PATH, has_invoices, is_live
 from gridpact.apps.web.office.settings.backups.copy_state import is_on_time
 from gridpact.apps.web.office.settings.tasks import BACKUPS, DAILY_AGE_MAX
-from gridpact.apps.web.proxy import Fault
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.second_factor import policy
+from gridpact.apps.web.public.address_test import check_public_address
 from gridpact.community.actions.backups.schedule import (
     read_failure,
     read_last_backup,

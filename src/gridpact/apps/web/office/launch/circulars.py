@@ -8,11 +8,11 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform, start
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform, start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.launch.tasks import PATH
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.mail.circulars import (
     SUBJECT_MAX,
     TEXT_MAX,

@@ -12,16 +12,16 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.accounts import INVITED_S
-from gridpact.apps.web.actions import start_job
-from gridpact.apps.web.addresses import is_local
+from gridpact.apps.web.credentials.accounts import INVITED_S
+from gridpact.apps.web.credentials.invitations import list_sign_in_names
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import get_form
-from gridpact.apps.web.invitations import list_sign_in_names
+from gridpact.apps.web.framework.actions import start_job
+from gridpact.apps.web.framework.addresses import is_local
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.office.launch.logins import Login, list_logins
 from gridpact.apps.web.office.launch.tasks import PATH
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.mail.server import Mailer, address_of
 from gridpact.community.views.mail.letters import (

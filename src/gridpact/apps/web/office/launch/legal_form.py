@@ -7,12 +7,12 @@ from typing import Any
 import msgspec
 from litestar import Response, get, post
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.launch.tasks import PATH
 from gridpact.apps.web.office.settings.community_fields import ADDRESS
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.settings.launch import SaveLegalDetails
 from gridpact.community.views.launch import LegalDetails, read_legal_details
 from gridpact.core.errors import InputError

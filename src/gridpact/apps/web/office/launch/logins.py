@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import date, datetime
 from typing import Literal, NamedTuple
 
-from gridpact.apps.web.accounts import AccountState, Role
-from gridpact.apps.web.request_context import RequestContext
+from gridpact.apps.web.credentials.accounts import AccountState, Role
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.community.member_types import Person
 from gridpact.community.views.mail.recipients import list_current_members
 from gridpact.core.text.translation import Message

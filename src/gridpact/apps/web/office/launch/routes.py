@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.launch import checklist, circulars, invitations, legal_form, switching
-from gridpact.apps.web.site import Part
 
 _MODULES = (checklist, legal_form, invitations, circulars, switching)
 

@@ -7,10 +7,10 @@ from typing import Any
 
 from litestar import Response, get
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.launch.checklist import Step
 from gridpact.apps.web.office.launch.tasks import has_invoices
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.banking.sepa_rules import MANDATE_LIFETIME
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.payments.other_items import read_opening_balances

@@ -8,14 +8,14 @@ from typing import Any
 from litestar import Response, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.accounts import INVITED_S, Role
-from gridpact.apps.web.addresses import is_local
-from gridpact.apps.web.invitations import invite
+from gridpact.apps.web.credentials.accounts import INVITED_S, Role
+from gridpact.apps.web.credentials.invitations import invite
+from gridpact.apps.web.credentials.roles import describe_invitation
+from gridpact.apps.web.framework.addresses import is_local
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.office.access_log import log_change
 from gridpact.apps.web.office.members.lookup import PATH, find_member
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.roles import describe_invitation
 from gridpact.community.invoicing import Party
 from gridpact.community.mail.server import address_of, send_text
 from gridpact.core.errors import InputError, Problem

@@ -10,14 +10,14 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform, report
-from gridpact.apps.web.addresses import is_local
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform, report
+from gridpact.apps.web.framework.addresses import is_local
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.access import can_mail
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.edits import (
     ApproveApplication,
     RejectApplication,

@@ -9,14 +9,14 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform, report, start
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform, report, start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.applications import APPLICATIONS
 from gridpact.apps.web.office.members.labels import Value, describe_value
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.next_question import lead_to_question
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.change_requests import (
     ApproveChange,
     RejectChange,

@@ -12,14 +12,14 @@ from litestar import Response, get, route
 from litestar.params import FromPath
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.member.supplier_form import handle_supplier_form
 from gridpact.apps.web.office.members.access import can_mail
 from gridpact.apps.web.office.members.instructions import has_agents, summarize_limits
 from gridpact.apps.web.office.members.labels import describe_value
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.rows import read_standings
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.supplier_form import handle_supplier_form
 from gridpact.community.members.applications import find_approved
 from gridpact.community.members.change_requests import list_own_requests
 from gridpact.community.members.fields import LABELS, format_details, format_point

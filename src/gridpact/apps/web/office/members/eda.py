@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, cast
 from litestar import Response, get, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import start
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.lookup import PATH, find_member
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.readings.eda import Process, SendEdaRequest
 from gridpact.community.eda.requests import derive_request_id
 from gridpact.community.views.readings.eda import check_points, list_messages

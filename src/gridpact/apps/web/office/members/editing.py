@@ -9,11 +9,11 @@ from litestar import Response, get, post
 from litestar.params import FromPath
 
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.edits import EditMember, compute_version
 from gridpact.community.actions.members.registration.editing import end_membership
 from gridpact.community.actions.types import ActionOutcome

@@ -10,8 +10,10 @@ from litestar import Response, route
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.agent import Agent, merge_instructions, read_valid_instructions
 from gridpact.apps.web.member.allowances import offers_allowances
 from gridpact.apps.web.member.instruction_form import build_form, list_groups, read_changes
@@ -23,8 +25,6 @@ from gridpact.apps.web.member.limits import (
     read_prices,
 )
 from gridpact.apps.web.office.members.lookup import PATH, find_member
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.trading.member_devices import ReplaceInstructions
 from gridpact.community.member_types import Person
 from gridpact.community.office import Office

@@ -9,12 +9,12 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.addresses import is_local
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.addresses import is_local
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.lookup import PATH, find_member
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.trading.member_devices import (
     CompleteMemberKey,
     IssueMeterKey,

@@ -9,11 +9,11 @@ from urllib.parse import urlencode
 
 from litestar import Response, get
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.office.launch.logins import list_logins
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.rows import MemberRow, list_rows
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.members.applications import list_pending
 from gridpact.community.members.change_requests import list_pending_requests
 from gridpact.community.views.energy.types import add_totals

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.community.member_types import Person
 from gridpact.community.views.snapshot import Snapshot
 

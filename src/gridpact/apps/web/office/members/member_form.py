@@ -8,14 +8,14 @@ from typing import Any
 
 from litestar import Response
 
-from gridpact.apps.web.actions import apply_fresh_plan, start
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.actions import apply_fresh_plan, start
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members import labels
 from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.office.next_question import lead_to_question
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.registration.editing import Edit, list_buses
 from gridpact.community.actions.types import Action, ActionOutcome
 from gridpact.community.member_types import Person

@@ -9,13 +9,13 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import report, start
+from gridpact.apps.web.data.erasure import remove_forgotten
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.erasure import remove_forgotten
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import report, start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.lookup import PATH, find_member
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.edits import EraseMember
 from gridpact.community.actions.members.erasure import Erasure
 from gridpact.community.actions.types import ActionOutcome

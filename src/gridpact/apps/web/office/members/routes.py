@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.members import (
     access,
     applications,
@@ -17,7 +18,6 @@ from gridpact.apps.web.office.members import (
 from gridpact.apps.web.office.members.details import edit_supplier_prices, show_member
 from gridpact.apps.web.office.members.listing import list_members
 from gridpact.apps.web.office.members.standing import list_standings, show_standing
-from gridpact.apps.web.site import Part
 
 _MODULES = (
     *(access, applications, change_requests, eda, editing),

@@ -9,9 +9,9 @@ from threading import Lock
 from typing import Literal, NamedTuple, get_args
 from unicodedata import normalize
 
+from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.payments.amount_links import choose_next_step
-from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.member_types import Member, Person
 from gridpact.community.members.sites import Site
 from gridpact.community.modes.lookup import get_mode

@@ -5,10 +5,10 @@ from __future__ import annotations
 from litestar import Response, get
 from litestar.params import FromPath
 
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.member.trading.standing import choose_period, describe_standing
 from gridpact.apps.web.office.members.lookup import PATH, find_member
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.standing import choose_period, describe_standing
 from gridpact.community.views.trading.standing import (
     read_standing,
 )

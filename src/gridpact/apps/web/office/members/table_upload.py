@@ -11,15 +11,15 @@ from litestar import Response, get, post
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import report, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import report, start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.members.lookup import PATH
 from gridpact.apps.web.office.members.preview import build_preview
 from gridpact.apps.web.office.next_question import lead_to_question
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.members.edits import ImportMembers
 from gridpact.community.actions.types import ActionOutcome
 from gridpact.community.member_types import Person

@@ -9,17 +9,17 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.confirmation import ask_about_warnings
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
 from gridpact.apps.web.office.payments import amount_links
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
 from gridpact.apps.web.office.payments.other_entries import read_cents, read_past_day
 from gridpact.apps.web.office.payments.tasks import list_tasks
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.payments.bank import (
     ConfirmRefunds,
     RecordCashPayment,

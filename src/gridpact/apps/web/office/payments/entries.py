@@ -9,9 +9,11 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.addresses import own_path
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.addresses import own_path
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entry_rows import (
     ListedEntry,
@@ -26,8 +28,6 @@ from gridpact.apps.web.office.payments.other_entries import (
     read_category,
 )
 from gridpact.apps.web.office.payments.suggestions import search_items, suggest
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_finances
 from gridpact.community.actions.books.entries import CategorizeEntry, ReverseEntry
 from gridpact.community.actions.payments.bank import (
     UndoBookings,

@@ -8,14 +8,14 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery
 
-from gridpact.apps.web.actions import perform, start
-from gridpact.apps.web.addresses import own_path
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import perform, start
+from gridpact.apps.web.framework.addresses import own_path
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import download, redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
 from gridpact.apps.web.office.run_link import locate_run
-from gridpact.apps.web.rendering import download, redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.monthly_run.approval import hash_file_findings
 from gridpact.community.actions.payments.bank import (
     CreateBankFiles,

@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, Any
 from litestar import Response, get, post
 from litestar.params import FromPath
 
-from gridpact.apps.web.actions import finish, perform
-from gridpact.apps.web.confirmation import ask_about_warnings
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import finish, perform
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entries import render_entry
 from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
 from gridpact.apps.web.office.payments.suggestions import suggest
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_finances
 from gridpact.community.actions.payments.bank import (
     BookPayments,
 )

@@ -6,12 +6,12 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.other_entries import AMOUNT_LIMIT, read_past_day
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.books.account_balances import SetAccountBalances
 from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.views.books.labels import ACCOUNTS

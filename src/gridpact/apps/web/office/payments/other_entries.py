@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.books.entries import AddCashEntry
 from gridpact.community.views.books.entries import Category, EntryRow
 from gridpact.community.views.books.records import charges_vat

@@ -13,13 +13,18 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery
 from pypdf import PdfWriter
 
-from gridpact.apps.web.actions import perform, start, start_job
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform, start, start_job
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import (
+    RequestContext,
+    WebRequest,
+    get_context,
+    get_finances,
+)
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.listing import build_listing
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, get_finances
 from gridpact.community.actions.payments.reminders import (
     REASONS,
     Remind,

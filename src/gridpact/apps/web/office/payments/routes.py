@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.payments import (
     balances,
     entries,
@@ -14,7 +15,6 @@ from gridpact.apps.web.office.payments import (
     statements,
     unexecuted,
 )
-from gridpact.apps.web.site import Part
 
 
 def build_part(_: Community) -> Part:

@@ -11,10 +11,12 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery, QueryParameter
 
-from gridpact.apps.web.actions import perform, start
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.framework.actions import perform, start
+from gridpact.apps.web.framework.forms import Form, build_form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
 from gridpact.apps.web.office.payments.entry_rows import describe_entry
 from gridpact.apps.web.office.payments.matching import UNMATCHED
@@ -24,8 +26,6 @@ from gridpact.apps.web.office.payments.questions import (
     list_questions,
     read_answers,
 )
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context, get_finances
 from gridpact.community.actions.payments.bank import (
     BookPayments,
     UndoImport,

@@ -7,12 +7,12 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.params import FromPath, FromQuery
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.addresses import own_path
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.addresses import own_path
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_finances
 from gridpact.apps.web.office.payments.amount_links import PATH
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_finances
 from gridpact.community.actions.payments.unexecuted import MarkNotExecuted
 
 

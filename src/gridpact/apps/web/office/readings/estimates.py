@@ -8,12 +8,12 @@ from urllib.parse import urlencode
 from litestar import Response, get, post
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import start
-from gridpact.apps.web.forms import PREVIEW_UPDATED, Form, build_form, get_form
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.forms import PREVIEW_UPDATED, Form, build_form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.readings.upload import list_ranges, summarize_totals
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.readings.imports.gap_filling import GapFilling
 from gridpact.community.actions.readings.meter_files import FillGaps
 from gridpact.community.actions.types import Plan

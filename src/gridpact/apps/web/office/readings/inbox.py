@@ -10,11 +10,11 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import perform, start
+from gridpact.apps.web.framework.actions import perform, start
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.payments.statements import STATEMENTS
 from gridpact.apps.web.office.readings.tasks import PATH
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.readings.meter_files import (
     ForgetFormat,
     ProcessInbox,

@@ -9,12 +9,12 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.readings.mapping_form import BY_ROW, DIRECTIONS, ColumnMapper
 from gridpact.apps.web.office.readings.options import list_options
 from gridpact.apps.web.office.readings.tasks import PATH
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.readings.formats import load_formats
 from gridpact.core.text.translation import Message

@@ -33,7 +33,7 @@ from gridpact.energy.tables.problems import ProblemLog
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from gridpact.apps.web.forms import Form
+    from gridpact.apps.web.framework.forms import Form
     from gridpact.community.member_types import Member
     from gridpact.energy.metering.types import ReadOptions
     from gridpact.energy.tables.table import Table

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import cache
 from zoneinfo import available_timezones
 
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import load_bundled_profiles
 

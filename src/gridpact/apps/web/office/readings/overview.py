@@ -11,14 +11,14 @@ from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import download, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.readings.calendar import CalendarMonth, build_month
 from gridpact.apps.web.office.readings.inbox import list_formats
 from gridpact.apps.web.office.readings.mapping_form import DIRECTIONS
 from gridpact.apps.web.office.readings.options import FORMAT_OPTIONS
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import download, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.inbox import INBOX, list_held

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.readings import estimates, inbox, mapping, overview, upload
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
-from gridpact.apps.web.site import Part
 
 
 def build_part(community: Community) -> Part:

@@ -11,23 +11,23 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.actions import (
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
+from gridpact.apps.web.framework.actions import (
     identify_request,
     open_session,
     report,
     start_job,
 )
-from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.framework.forms import Form, build_form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.payments.statements import STATEMENTS
 from gridpact.apps.web.office.readings.mapping import load_mappings
 from gridpact.apps.web.office.readings.options import CODE_FIELDS, list_options, read_settings
 from gridpact.apps.web.office.readings.overview import render_readings
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.execution import apply_plan, require_confirmed_digest
 from gridpact.community.actions.readings.imports.statements import Resemblance, classify_file
 from gridpact.community.actions.readings.imports.types import Import

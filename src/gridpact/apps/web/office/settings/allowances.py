@@ -7,11 +7,11 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.actions import start
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.editing import PATH, VERSION
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.settings.settings_file import CONFLICT
 from gridpact.community.actions.trading.allowances import ChangeAllowances
 from gridpact.community.actions.trading.terms import needs_approval

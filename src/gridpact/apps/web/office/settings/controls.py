@@ -8,7 +8,7 @@ from datetime import date
 from decimal import Decimal
 from typing import Any, ClassVar, Protocol
 
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 

@@ -9,9 +9,11 @@ from typing import Any
 
 from litestar import Response
 
-from gridpact.apps.web.actions import start
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import render
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.office.next_question import lead_to_question
 from gridpact.apps.web.office.settings.fields import (
     SINCE,
@@ -21,8 +23,6 @@ from gridpact.apps.web.office.settings.fields import (
     list_fields,
     show_values,
 )
-from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.words import language_for
 from gridpact.community.actions.settings.edits import SaveSettings
 from gridpact.community.actions.settings.settings_file import (

@@ -12,7 +12,8 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath, FromQuery
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.office.settings import price_fields
 from gridpact.apps.web.office.settings.controls import Choices
 from gridpact.apps.web.office.settings.editing import (
@@ -35,7 +36,6 @@ from gridpact.apps.web.office.settings.fields import (
     show_values,
 )
 from gridpact.apps.web.office.settings.steps import format_value, list_step_rows
-from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.settings.settings_file import Changes
 from gridpact.community.invoicing.tax_profile import TaxProfile
 from gridpact.community.office import Office

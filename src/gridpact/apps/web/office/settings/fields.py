@@ -9,7 +9,7 @@ from enum import Enum, auto
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.office.settings.controls import Control, Day
 from gridpact.community.settings import Settings
 from gridpact.core.text.translation import Message, Translator

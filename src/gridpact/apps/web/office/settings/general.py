@@ -8,7 +8,8 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings import community_fields as known
 from gridpact.apps.web.office.settings.controls import Choice, Text
 from gridpact.apps.web.office.settings.editing import (
@@ -31,7 +32,6 @@ from gridpact.apps.web.office.settings.market_fields import (
     SHARING_UNTIL,
 )
 from gridpact.apps.web.office.settings.steps import list_step_rows
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.settings.settings_file import read_settings_text
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, Office

@@ -8,7 +8,9 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.community_fields import ADDRESS, MAIL
 from gridpact.apps.web.office.settings.editing import (
     PATH,
@@ -18,8 +20,6 @@ from gridpact.apps.web.office.settings.editing import (
     render_tab,
 )
 from gridpact.apps.web.office.settings.fields import Group, Timeline, read_changes
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.demo_guard import require_real
 from gridpact.community.invoicing import Party
 from gridpact.community.mail.server import send_text

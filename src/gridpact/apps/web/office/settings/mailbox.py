@@ -8,8 +8,9 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.actions import start
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.community_fields import HOST
 from gridpact.apps.web.office.settings.controls import IdList, Number, Text, TextList
 from gridpact.apps.web.office.settings.editing import (
@@ -20,7 +21,6 @@ from gridpact.apps.web.office.settings.editing import (
     render_tab,
 )
 from gridpact.apps.web.office.settings.fields import Field, Group, Timeline, read_changes
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.mail.mailbox import FetchMail
 from gridpact.community.demo_guard import require_real
 from gridpact.community.mail.mailbox.state import check_mailbox, describe_ignored, read_state

@@ -9,9 +9,11 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 
-from gridpact.apps.web.actions import start
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.controls import Day
 from gridpact.apps.web.office.settings.editing import PATH, VERSION, render_tab
 from gridpact.apps.web.office.settings.fields import SINCE, Group, list_fields
@@ -23,8 +25,6 @@ from gridpact.apps.web.office.settings.market_fields import (
     reject_terms,
 )
 from gridpact.apps.web.office.settings.steps import StepRow, format_value
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.settings.settings_file import CONFLICT
 from gridpact.community.actions.trading.terms import ChangeTerms, needs_approval
 from gridpact.community.actions.types import ActionOutcome, Plan

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from decimal import Decimal
 
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.office.settings.community_fields import CORRECTION_DAYS
 from gridpact.apps.web.office.settings.controls import Choice, Day, Text
 from gridpact.apps.web.office.settings.fields import Field, Group, list_fields, read_values

@@ -7,11 +7,11 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.params import FromQuery
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.editing import PATH, render_tab
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.mail.news import DeleteNews, SaveNews
 from gridpact.community.views.mail.news import TEXT_MAX, list_news
 from gridpact.core.errors import InputError

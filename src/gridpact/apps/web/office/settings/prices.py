@@ -6,7 +6,8 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.community_fields import BILLING, build_vat_field
 from gridpact.apps.web.office.settings.editing import (
     PATH,
@@ -24,7 +25,6 @@ from gridpact.apps.web.office.settings.price_fields import (
     build_price_groups,
 )
 from gridpact.apps.web.office.settings.steps import list_step_rows, remove_step
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.community.settings import SHARING

@@ -8,14 +8,19 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.auth import HASHING, PASSWORD_RULE, describe_wait
-from gridpact.apps.web.errors import list_problems
-from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.credentials.passwords import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
+from gridpact.apps.web.credentials.rate_limit import RateLimitError
+from gridpact.apps.web.framework.errors import list_problems
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import (
+    SESSION,
+    RequestContext,
+    WebRequest,
+    get_context,
+)
 from gridpact.apps.web.office.access_log import log_change
-from gridpact.apps.web.passwords import PASSWORD_LETTERS, PASSWORD_LETTERS_MAX
-from gridpact.apps.web.rate_limit import RateLimitError
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import SESSION, RequestContext, WebRequest, get_context
+from gridpact.apps.web.sign_in.auth import HASHING, PASSWORD_RULE, describe_wait
 from gridpact.community.actions.backups.office_key import decrypt_with_recovery_code, replace_key
 from gridpact.community.actions.backups.records import RECOVERY
 from gridpact.community.folder_lock import lock_folder

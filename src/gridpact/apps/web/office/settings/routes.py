@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.framework.site import Part
 from gridpact.apps.web.office.settings import (
     allowances,
     entries,
@@ -15,7 +16,6 @@ from gridpact.apps.web.office.settings import (
     unlock,
 )
 from gridpact.apps.web.office.settings.backups import copy_forms, page, schedule, stored
-from gridpact.apps.web.site import Part
 
 
 def build_part(_: Community) -> Part:

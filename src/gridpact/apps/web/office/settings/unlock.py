@@ -8,12 +8,12 @@ from typing import Any
 from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.auth import HASHING, describe_wait
+from gridpact.apps.web.credentials.rate_limit import RateLimitError
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.rate_limit import RateLimitError
-from gridpact.apps.web.rendering import redirect, render
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.forms import Form, get_form
+from gridpact.apps.web.framework.rendering import redirect, render
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.sign_in.auth import HASHING, describe_wait
 from gridpact.community.actions.backups.office_key import unseal_duty_key
 from gridpact.community.office import KEY
 from gridpact.core.errors import InputError

@@ -7,14 +7,14 @@ from typing import Any
 
 from litestar import Response, post
 
-from gridpact.apps.web import target_form
-from gridpact.apps.web.actions import perform, report, start, start_job
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import perform, report, start, start_job
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.office.settings import target_form
 from gridpact.apps.web.office.settings.backups.copy_state import hash_conflicts
 from gridpact.apps.web.office.settings.backups.page import BACKUPS, get_real_folder, render_page
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.backups.copier import rename_free_files
 from gridpact.community.actions.backups.office_copy import (
     ChooseTarget,

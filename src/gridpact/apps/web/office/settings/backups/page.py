@@ -10,13 +10,13 @@ from typing import Any
 
 from litestar import Response, get, post
 
-from gridpact.apps.web.actions import perform
-from gridpact.apps.web.forms import Form
+from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.forms import Form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.backups.copy_state import read_copies
 from gridpact.apps.web.office.settings.editing import PATH, render_tab
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.target_form import show_target
+from gridpact.apps.web.office.settings.target_form import show_target
 from gridpact.community.actions.backups import schedule as schedules
 from gridpact.community.actions.backups.folders import list_backups
 from gridpact.community.actions.backups.schedule import Schedule

@@ -10,18 +10,18 @@ from typing import Any
 
 from litestar import Litestar, Response, post
 
-from gridpact.apps.web.actions import start_job
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.framework.actions import start_job
+from gridpact.apps.web.framework.forms import get_form
+from gridpact.apps.web.framework.rendering import redirect
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.office.settings.backups.page import (
     BACKUPS,
     get_real_folder,
     propose_folder,
     render_page,
 )
-from gridpact.apps.web.rendering import redirect
-from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.apps.web.site import Site
 from gridpact.community.actions.backups import schedule as schedules
 from gridpact.community.actions.backups.before_update import expire_update_backup
 from gridpact.community.actions.backups.schedule import Schedule

@@ -16,10 +16,10 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Stream
 
-from gridpact.apps.web.actions import start_job
 from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.framework.actions import start_job
+from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.settings.backups.page import BACKUPS, get_real_folder, list_stored
-from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.actions.backups.archives import check_archive, check_backup, stream_archive
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message

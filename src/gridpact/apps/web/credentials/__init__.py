@@ -1,0 +1,1 @@
+"""The store of accounts, with their passwords, passkeys, tokens and invitations."""

@@ -1,0 +1,1 @@
+"""The parts that all pages share: request context, forms, rendering and errors."""

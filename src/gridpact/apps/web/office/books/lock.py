@@ -1,0 +1,30 @@
+"""The lock on a finished year."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from litestar import Response, post
+from litestar.params import FromPath
+
+from gridpact.apps.web.framework.actions import start
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
+from gridpact.apps.web.framework.request_context import WebRequest
+from gridpact.community.actions.corrections.past_periods import LockYear
+
+
+@post("/reports/{year:int}/lock", sync_to_thread=True)
+def lock_year(request: WebRequest, year: FromPath[int]) -> Response[Any]:
+    """Lock a year."""
+    return _start(request, LockYear(year))
+
+
+@post("/reports/{year:int}/unlock", sync_to_thread=True)
+def unlock_year(request: WebRequest, year: FromPath[int]) -> Response[Any]:
+    """Unlock a year."""
+    return _start(request, LockYear(year, is_locked=False))
+
+
+def _start(request: WebRequest, action: LockYear) -> Response[Any]:
+    back = f"/office/reports?year={action.year}"
+    return ask_about_warnings(request, action, back) or start(request, action, back)

@@ -1,0 +1,1 @@
+"""First days of changed values, and corrections of invoiced periods."""

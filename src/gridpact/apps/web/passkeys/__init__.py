@@ -1,1 +1,0 @@
-"""Passwordless sign-in with passkeys (WebAuthn)."""

@@ -1,0 +1,1 @@
+"""The pages outside the market that need no account."""

@@ -1,0 +1,1 @@
+"""The pages on which people sign in, and manage how they do so."""
