@@ -2,28 +2,30 @@
 
 import ast
 import re
+from collections import defaultdict
+from graphlib import CycleError, TopologicalSorter
 from importlib.resources import files
 
 import pytest
-from tests.test_architecture import list_internal_imports, read_sources
+from tests.test_architecture import SRC, list_internal_imports, read_sources
 
 LAYERS = (
     # formats, which know nothing about a folder
-    "typesetting json_lists csv_files findings demo_guard folder_lock billing_calendar mail_login",
+    "typesetting json_lists csv_files findings demo_guard folder_lock",
     "invoicing",
-    "banking bill_items member_types question_types",
-    "tariffs settings_errors settings_template",
-    "settings targets",
+    "banking member_types question_types",
+    "tariffs",
+    "settings",
     # records
-    "ledger_disk",
-    "ledger_state",
-    "ledger_trial ledger_cache database witness_rules",
+    "ledger",
+    "database",
     "office",
-    "clock creation ledger_days restore mail_server",
+    "clock creation ledger_days backups",
     # rules
-    "membership",
-    "agents mail_password readings",
-    "periods trading mailbox",
+    "members",
+    "readings",
+    "mail",
+    "billing trading",
     "payments contracts governance eda witness",
     "facts",
     "modes",
@@ -38,6 +40,15 @@ WRITERS_OUTSIDE_ACTIONS = {
     "store_application",  # An applicant has no account, and so cannot send a request.
     "create_candidate",  # It writes a validator's keys, and no records.
 }
+GROUPED = (
+    "community",
+    "community.actions",
+    "community.views",
+    "apps.cli.office",
+    "apps.web",
+    "apps.web.office",
+)
+LOOSE_MODULES_MAX = 20
 MODE_QUESTIONS_MAX = 25
 MODE_QUESTION = re.compile(r"\b(is_trading|has_contracts)\b")
 KEY_SPLIT = re.compile(r"""key\w*\.r?(split|partition)\("/"|\.split\("/"\)\[""")
@@ -85,15 +96,41 @@ def test_the_folders_of_community_form_layers():
 @pytest.mark.parametrize(
     ("module", "target"),
     [
-        ("membership.table", "readings.gaps"),
-        ("views.periods", "actions.members"),
-        ("periods.mail", "trading.terms"),
+        ("members.table", "readings.gaps"),
+        ("views.billing", "actions.members"),
+        ("billing.mail", "trading.terms"),
     ],
 )
 def test_an_import_from_a_higher_or_equal_layer_is_found(module, target):
     assert find_upward_imports(
         f"gridpact.community.{module}", f"import gridpact.community.{target}"
     )
+
+
+def sort_parts(package, sources):
+    """Return a package's folders and modules, lowest first, or raise CycleError."""
+    prefix = f"gridpact.{package}."
+    graph = defaultdict(set)
+    for module, source in sources.items():
+        for _, target in list_internal_imports(source, sources):
+            own, other = (name.removeprefix(prefix).partition(".")[0] for name in (module, target))
+            if target.startswith(prefix) and own != other:
+                graph[own].add(other)
+    return list(TopologicalSorter(graph).static_order())
+
+
+@pytest.mark.parametrize("package", GROUPED)
+def test_a_package_is_grouped_into_folders_whose_imports_point_one_way(package):
+    loose = list(SRC.joinpath("gridpact", *package.split(".")).glob("*.py"))
+    assert 0 < len(loose) <= LOOSE_MODULES_MAX
+    assert sort_parts(package, select_sources(package))
+
+
+def test_a_circle_of_folders_through_a_loose_module_is_found():
+    sources = {"gridpact.p.a.high": "import gridpact.p.b", "gridpact.p.b": ""}
+    assert sort_parts("p", sources) == ["b", "a"]
+    with pytest.raises(CycleError):
+        sort_parts("p", sources | {"gridpact.p.b": "import gridpact.p.a.low"})
 
 
 def test_apps_import_writing_functions_only_from_actions():

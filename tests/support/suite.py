@@ -29,10 +29,8 @@ PARTS = ("quick", "services", "rest")
 
 QUICK = {
     "corrections": (
-        "tests/unit/community/actions/corrections/test_timeline.py",
-        "tests/unit/community/actions/test_*correction*.py",
-        "tests/unit/community/actions/corrections/test_ended_days.py",
-        "tests/unit/community/actions/corrections/test_past_periods.py",
+        "tests/unit/community/actions/corrections/*",
+        "tests/unit/community/actions/billing/test_correction_checks.py",
         "tests/unit/community/actions/billing/issuance/test_cancellation.py",
         "tests/unit/community/actions/billing/issuance/test_close.py",
         "tests/unit/community/actions/billing/issuance/test_correction_notes.py",

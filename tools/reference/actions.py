@@ -45,7 +45,10 @@ ACTIONS = {
     "account_tables": "SaveAccountTable",
     "terms": "ChangeTerms",
 }
-"""The public actions by module. They are chosen here because a name in the manual is a promise."""
+"""The public actions by module. They are chosen here because a name in the manual is a promise.
+
+These are the released paths. `gridpact.compat.paths` maps them to the subjects' folders.
+"""
 FIRST_INTERNAL_FIELDS = {
     "ImportReadings": "profiles",
     "SendDocuments": "only_again",

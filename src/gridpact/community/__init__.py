@@ -3,11 +3,11 @@
 The folders form layers. Each imports only from those that are listed before it:
 
 - Formats, which know nothing about a community's folder: `invoicing`, `banking`, `tariffs`,
-  `settings`, `targets`.
-- Records, which are that folder with its ledger and its database: `ledger_disk`, `ledger_state`,
-  `ledger_trial`, `ledger_cache`, `database`, `witness_rules`, `office`, `creation`, `mail_server`.
-- Rules, which are the calculations: `membership`, `readings`, `periods`, `trading`, `mailbox`,
-  `payments`, `contracts`, `governance`, `eda`, `witness`.
+  `settings`.
+- Records, which are that folder with its ledger and its database: `ledger`, `database`, `office`,
+  `creation`, `backups`.
+- Rules, which are the calculations: `members`, `readings`, `mail`, `billing`, `trading`,
+  `payments`, `contracts`, `governance`, `eda`, `witness`, `facts`.
 - The differences between the kinds of community: `modes`.
 - Queries and changes: `views`, `actions`. The front ends may read from every layer, but change the
   records through actions.

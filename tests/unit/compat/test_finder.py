@@ -10,7 +10,7 @@ import pytest
 
 import gridpact
 from gridpact.compat.finder import resolve_path
-from gridpact.compat.paths import MOVED
+from gridpact.compat.paths import ABSORBED, MOVED
 
 PACKAGE = Path(gridpact.__file__).parent
 RELEASED_MODULES = Path(__file__).with_name("modules_583b1d35.txt").read_text().split()
@@ -34,6 +34,19 @@ def test_every_module_of_the_release_imports_as_its_current_module():
 
 def test_every_row_of_the_table_leads_to_a_file():
     assert [old for old, new in MOVED.items() if not has_file(f"gridpact.{new}")] == []
+
+
+@pytest.mark.parametrize(("former", "current"), ABSORBED.items())
+def test_a_package_has_the_names_of_the_module_that_it_replaced(former, current):
+    package, module = (import_module(f"gridpact.{path}") for path in (former, current))
+    own = {
+        name: value
+        for name, value in vars(module).items()
+        if getattr(value, "__module__", "") == module.__name__
+    }
+    assert own
+    assert {name: getattr(package, name) for name in own} == own
+    assert not hasattr(package, "nothing")
 
 
 def test_no_former_path_hides_a_current_module():

@@ -11,7 +11,7 @@ from secrets import token_hex
 from typing import TYPE_CHECKING, Generic
 
 from gridpact.community import clock, question_types
-from gridpact.community.actions import execution
+from gridpact.community.actions import execution, requests
 from gridpact.community.actions.backups.copier import finish_copy, secure_export
 from gridpact.community.actions.backups.office_key import check_key
 from gridpact.community.actions.governance.anchoring import anchor_if_due
@@ -73,7 +73,7 @@ class Community:
     ) -> None:
         check_types(folder=(folder, PATH))
         self.folder, self._passphrase = Path(folder), passphrase
-        self._author = author or execution.get_system_user()
+        self._author = author or requests.get_system_user()
         self._mail_password = mail_password or os.environ.get("GRIDPACT_MAIL_PASSWORD", "")
         self._cache = Office.open(self.folder, may_lack_members=is_restored(self.folder)).cache
 
@@ -107,7 +107,7 @@ class Community:
         """
         check_types(action=(action, Action), plan=(plan, Plan | None))
         values = repr((action, _hash_files(action))) if request_id else ""
-        request = execution.Request("python", self._author, request_id or token_hex(), values)
+        request = requests.Request("python", self._author, request_id or token_hex(), values)
         with lock_folder(self.folder):
             if stored := execution.find_outcome(self.folder, request):
                 return Receipt(str(stored.summary), stored.findings, None, is_repeated=True)

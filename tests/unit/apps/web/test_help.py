@@ -16,7 +16,7 @@ from gridpact.apps.web.help.pages import read_article
 from gridpact.apps.web.words import Words
 from gridpact.core.text.translation import LOCALE_FOLDER, read_catalogue
 
-FOLDER = Path(topics.__file__).parent
+FOLDER = Path(topics.__file__).parents[1] / "help"
 LANGUAGES = sorted({path.parent.name for path in FOLDER.glob("*/*.md")})
 
 

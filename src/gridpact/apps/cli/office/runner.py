@@ -101,7 +101,7 @@ class Runner:
 
     def apply(self, action: Action[Preview, Result], plan: Plan[Preview]) -> ActionOutcome[Result]:
         """Apply a plan after asking, if its findings need that."""
-        from gridpact.community.actions import execution
+        from gridpact.community.actions import execution, requests
 
         questions = [finding for finding in plan.findings if finding.level == "confirm"]
         # No command may ask about a warning that it has not shown.
@@ -115,7 +115,7 @@ class Runner:
             raise InputError([Problem(self._name, "cancelled; nothing was written")])
         if plan.needs_key:
             _ = self.session.key
-        request = execution.Request("command", execution.get_system_user())
+        request = requests.Request("command", requests.get_system_user())
         self._has_applied = True
         with progress_bar(str(action.title).lower(), quiet=self._quiet) as self.session.progress:
             outcome = execution.apply_plan(action, plan, self.session, request)
@@ -128,7 +128,7 @@ class Runner:
         self, action: Action[Preview, Result], outcome: ActionOutcome[Result]
     ) -> ActionOutcome[Result]:
         """Keep a command from printing files that the copy lacks, unless a person agrees."""
-        from gridpact.community.actions import execution
+        from gridpact.community.actions import execution, requests
         from gridpact.community.actions.backups.office_copy import ReleaseFiles
         from gridpact.community.findings import build_stop
         from gridpact.community.office import command_line
@@ -149,7 +149,7 @@ class Runner:
                 f"is done, but its files wait until they are copied, or a person runs `{release}`"
             )
             raise build_stop(UNCONFIRMED, [Problem(self._name, text), Problem("", held.message)])
-        request = execution.Request("command", execution.get_system_user())
+        request = requests.Request("command", requests.get_system_user())
         execution.perform(ReleaseFiles(), self.session, request)
         released = action.check_released_files(self.office, outcome.result)
         return replace(outcome, findings=others + [item for item in released if item not in others])

@@ -12,7 +12,7 @@ from gridpact.apps.web.data.jobs import Job, JobResult, Work
 from gridpact.apps.web.framework.rendering import redirect
 from gridpact.apps.web.framework.request_context import SESSION, SUBMISSION, WebRequest, get_context
 from gridpact.apps.web.framework.submissions import name_author
-from gridpact.community.actions import execution
+from gridpact.community.actions import execution, requests
 from gridpact.community.actions.types import (
     Action,
     ActionOutcome,
@@ -31,11 +31,11 @@ if TYPE_CHECKING:
 JOB_PATH = "/office/job"
 
 
-def identify_request(request: WebRequest, author: str = "") -> execution.Request:
+def identify_request(request: WebRequest, author: str = "") -> requests.Request:
     """Return the id and the author of a request. One without an id is never a repetition."""
     if submission := request.scope["state"].get(SUBMISSION):
         return submission.request  # type: ignore[no-any-return]
-    return execution.Request("web", author or name_author(get_context(request)))
+    return requests.Request("web", author or name_author(get_context(request)))
 
 
 def open_session(
