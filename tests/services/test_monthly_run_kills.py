@@ -37,7 +37,7 @@ FORKS = get_context("forkserver")
 RECORD = "actions.monthly_run.steps.save_run"
 KILLS = {
     "approved": ("actions.monthly_run.approval.take_steps", 1),
-    "stored-but-not-on-the-ledger": ("actions.issuance.issue._make_task", 1),
+    "stored-but-not-on-the-ledger": ("actions.billing.issuance.issue._make_task", 1),
     "on-the-ledger-without-pdfs": ("periods.pdf_files._move_files", 1),
     "issued": (RECORD, 1),
     "second-mail-accepted": ("periods.mail.write_list", 4),

@@ -41,7 +41,7 @@ ARGUMENTS = {
     "Problem": (2, None, 1),
 }
 """The positions of the code, the level and the message. Without a level, the check stops."""
-WARNING_FOLDERS = ("banking", "mail_server", "payments")
+WARNING_FOLDERS = [SOURCE / "community" / name for name in ("banking", "mail/server", "payments")]
 LEVELS = ("stop", "confirm", "warning", "note")
 COMPOSED_CODES = {
     "anchors_…": ("catching_up", "diverged", "not_admitted"),
@@ -230,7 +230,7 @@ def list_calls() -> Iterator[tuple[ast.expr, ast.expr, ast.expr, Scope]]:
                     code, level, text = ARGUMENTS[name]
                     if len(arguments) > max(code, text):
                         # These problems are not raised: they leave out one payment or one e-mail.
-                        is_warning = name == "Problem" and path.parent.name in WARNING_FOLDERS
+                        is_warning = name == "Problem" and path.parent in WARNING_FOLDERS
                         default = ast.Attribute(
                             ast.Name("Level"), "WARNING" if is_warning else "STOP"
                         )
@@ -240,7 +240,7 @@ def list_calls() -> Iterator[tuple[ast.expr, ast.expr, ast.expr, Scope]]:
 
 def describe_field(node: ast.expr, scope: Scope) -> list[str]:
     """Return the docstring of a field that holds messages, such as `plan.doubts`."""
-    if not isinstance(node, ast.Attribute) or not scope.function:
+    if not isinstance(node, ast.Attribute) or not scope.function or node.attr == "message":
         return []
     docstrings = {}
     for module in parse_modules().values():

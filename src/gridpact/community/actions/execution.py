@@ -109,8 +109,8 @@ def require_confirmed_digest(
 
 def require_no_warnings(plan: Plan[Preview], where: str) -> None:
     """Raise InputError if a plan has findings other than notes and advisory ones."""
-    warnings = (item.code for item in plan.findings if item.level != Level.NOTE)
-    if codes := dict.fromkeys(code for code in warnings if code not in plan.advisory_codes):
+    warnings = (item for item in plan.findings if item.level != Level.NOTE)
+    if codes := dict.fromkeys(item.code for item in warnings if not item.is_advisory):
         text = Message("Nothing was changed, because of warnings: {codes}.", codes=", ".join(codes))
         raise build_stop("strict", [Problem(where, text)])
 

@@ -38,8 +38,6 @@ class Plan(Generic[Preview]):
     """The id of the member whom the action concerns, if it concerns only one."""
     needs_key: bool = True
     """Whether applying the plan needs the office's key."""
-    advisory_codes: Collection[str] = ()
-    """Codes of the findings that stop no strict caller, because released scripts pass them."""
 
 
 @dataclass(frozen=True)

@@ -68,6 +68,11 @@ class ColumnQuestion(NamedTuple):
     """The field that it looks like: `from`, `to`, `payment`, `FEE` or a point's term."""
 
     @property
+    def is_advisory(self) -> bool:
+        """Whether it stops no strict caller, because version 0.4.0 did not ask it."""
+        return self.field in _TERMS
+
+    @property
     def doubt(self) -> Message:
         """The sentences that say what happens without the column."""
         if self.field == FEE:

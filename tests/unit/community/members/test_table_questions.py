@@ -9,17 +9,19 @@ from tests.unit.apps.web.office_client import clicking
 from gridpact import Community
 from gridpact.community.actions.billing.issuance.close import preview
 from gridpact.community.actions.corrections.timeline import SetFirstDay
+from gridpact.community.actions.execution import require_no_warnings
 from gridpact.community.actions.founding import Founding, create_community
 from gridpact.community.actions.members.edits import EraseMember, ImportMembers
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.readings.meter_files import ImportReadings
+from gridpact.community.actions.types import Plan
 from gridpact.community.database.replaced_values import read_replaced_values
 from gridpact.community.findings import Level
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.views.corrections.questions import list_undated_changes
 from gridpact.community.views.members.table_questions import check_restored_accounts
-from gridpact.community.views.questions import list_questions
+from gridpact.community.views.questions import check_questions, list_questions
 from gridpact.core.errors import InputError
 from gridpact.markets.sharing.rules import SharingKey
 
@@ -144,3 +146,19 @@ def test_a_remark_on_a_member_is_a_warning_only_when_that_member_changes(office)
     assert list_levels() == [Level.NOTE]
     path.write_text(path.read_text("utf-8").replace("Ada", "Ada Moser"), "utf-8")
     assert list_levels() == [Level.WARNING]
+
+
+def test_a_strict_script_stops_only_at_the_questions_of_earlier_releases(office):
+    folder = start(office, {"share": "100%", "to": DAYS[2], "price": 0.12})
+    change = {"share": "25%", "Participation factor": "50%", "price": 0.12}
+
+    def check_strictly():
+        findings = check_questions(Office.open(folder), "2026-11")
+        require_no_warnings(Plan(None, findings), "strict")
+        return {finding.code for finding in findings}
+
+    enter(folder, change)
+    assert check_strictly() == {"first_day_missing", "column_doubtful", "table_reverts_member"}
+    enter(folder, change | {"price": 0.14})
+    with pytest.raises(InputError):
+        check_strictly()

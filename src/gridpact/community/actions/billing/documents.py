@@ -54,7 +54,6 @@ from gridpact.community.trading.market_days import project_billing
 from gridpact.community.trading.unconfirmed_days import check_billed_days, check_released_days
 from gridpact.community.views.backups.office_copy import check_copied, read_status, require_copied
 from gridpact.community.views.billing.checks import check_drafts
-from gridpact.community.views.members.table_questions import REVERSAL_CODES
 from gridpact.community.views.questions import apply_answers, check_questions
 from gridpact.core.text.translation import DayRange, Message, Money, Plain
 from gridpact.core.units import NANO_PER_CENT
@@ -114,12 +113,7 @@ class ClosePeriod(Action[list[ClosedBill], IssuedFiles]):
             billed, _ = project_billing(office, plan_days(office, self.period))
             tasks = plan_issue(billed, self.period, bills)
             findings += check_limit(project_vat_declaration(billed), tasks)
-        return Plan(
-            bills,
-            findings,
-            hash_documents(documents),
-            advisory_codes=[*REVERSAL_CODES, "grid_price_partial"],
-        )
+        return Plan(bills, findings, hash_documents(documents))
 
     def apply(self, session: Session, preview: list[ClosedBill]) -> ActionOutcome[IssuedFiles]:
         """Issue the documents."""

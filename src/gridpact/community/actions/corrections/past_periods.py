@@ -164,7 +164,7 @@ class LockYear(Action[None, None]):
             findings.append(Finding("unmatched_entries", Level.CONFIRM, text))
         if self.is_locked:
             findings += self._check_bank(office)
-        return Plan(None, findings, needs_key=False, advisory_codes=["statement_needed"])
+        return Plan(None, findings, needs_key=False)
 
     def _check_bank(self, office: Office) -> Iterator[Finding]:
         records = read_records(office)
@@ -189,7 +189,7 @@ class LockYear(Action[None, None]):
                 extent=describe_extent(last_day),
                 year=str(self.year),
             )
-            yield Finding("statement_needed", Level.CONFIRM, text)
+            yield Finding("statement_needed", Level.CONFIRM, text, is_advisory=True)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the lock."""

@@ -47,7 +47,7 @@ from gridpact.community.views.corrections.questions import list_timeline_questio
 from gridpact.community.views.members.change_requests import check_reverted_requests
 from gridpact.community.views.members.erasure import check_erasure, describe_erasures
 from gridpact.community.views.members.questions import ask_about_column, ask_about_terms
-from gridpact.community.views.members.table_questions import REVERSAL_CODES, check_reversals
+from gridpact.community.views.members.table_questions import check_reversals
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
@@ -101,7 +101,7 @@ class ImportMembers(Action[Update, None]):
         )
         keys = list_findings("key_change_continued", Level.NOTE, texts)
         findings = [*reverted, *_check_table(office, update), *_check_update(office, update), *keys]
-        return Plan(update, findings, digest, advisory_codes=REVERSAL_CODES)
+        return Plan(update, findings, digest)
 
     def apply(self, session: Session, preview: Update) -> ActionOutcome[None]:
         """Store the members."""
@@ -244,8 +244,7 @@ class EraseMember(Action[Person, Erasure]):
         """Find the member."""
         person = find_person(read_people(office.folder), self.member)
         findings = list(check_erasure(office, person, today))
-        codes = [finding.code for finding in findings]
-        return Plan(person, findings, member=person.id, advisory_codes=codes)
+        return Plan(person, findings, member=person.id)
 
     def apply(self, session: Session, preview: Person) -> ActionOutcome[Erasure]:
         """Erase the member."""
@@ -319,8 +318,9 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
     return [
         *findings,
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
-        *list_findings(
-            "column_doubtful", Level.CONFIRM, (item.message for item in update.questions)
+        *(
+            Finding("column_doubtful", Level.CONFIRM, item.message, item.is_advisory)
+            for item in update.questions
         ),
         *list_findings("member_incomplete", Level.CONFIRM, update.obstacles),
         *list_findings("member_remark", Level.WARNING, update.remarks),

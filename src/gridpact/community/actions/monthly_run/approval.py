@@ -104,8 +104,7 @@ class ApproveRun(Action[Proposal, Report]):
             *_ask_for_answers(questions),
         ]
         digest = compute_digest([closing.digest, earlier, [*map(hash_finding, findings)]])
-        codes = [*closing.advisory_codes, "question_open"]
-        return Plan(Proposal(closing, earlier, questions), findings, digest, advisory_codes=codes)
+        return Plan(Proposal(closing, earlier, questions), findings, digest)
 
     def apply(self, session: Session, preview: Proposal) -> ActionOutcome[Report]:
         """Store the approval, and take its steps."""
@@ -238,7 +237,7 @@ def _ask_for_answers(questions: list[Finding]) -> list[Finding]:
         "{count} open questions can change these documents. Answer them before they are sent.",
         count=count,
     )
-    return [Finding("question_open", Level.CONFIRM, text)] if count else []
+    return [Finding("question_open", Level.CONFIRM, text, is_advisory=True)] if count else []
 
 
 def _describe_earlier(office: Office, items: list[BatchItem]) -> list[Finding]:

@@ -23,7 +23,7 @@ from gridpact.community.banking import OpenItem, SepaFiles
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, Entry
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import save_mappings
-from gridpact.community.findings import Finding, Level, list_findings
+from gridpact.community.findings import Finding, Level, list_findings, make_advisory
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import command_line
@@ -52,7 +52,7 @@ from gridpact.community.payments.write_offs import list_write_offs, sum_by_membe
 from gridpact.community.views.backups.office_copy import is_copy_required, require_latest_records
 from gridpact.community.views.billing.checks import check_batches, check_statements
 from gridpact.community.views.billing.monthly_run import check_bank_records
-from gridpact.community.views.members.table_questions import REVERSAL_CODES, check_restored_accounts
+from gridpact.community.views.members.table_questions import check_restored_accounts
 from gridpact.community.views.payments.bank_files import list_earlier_files
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -196,7 +196,7 @@ class RecordCashPayment(Action[list[OpenItem], Entry]):
             books = Reconciliation(office)
             add_cash_payment(books, self.invoice, self.cents, self.day, self.text)
             findings += check_balances(office, books.entries)
-        return replace(plan, findings=findings, advisory_codes=["cash_repeated"])
+        return replace(plan, findings=findings)
 
     def _check_repetition(self, office: Office, reference: str) -> list[Finding]:
         texts = (
@@ -210,7 +210,7 @@ class RecordCashPayment(Action[list[OpenItem], Entry]):
             if (entry.row.day, entry.row.text) == (self.day, self.text)
             if abs(entry.row.cents) == self.cents
         )
-        return list_findings("cash_repeated", Level.CONFIRM, texts)
+        return make_advisory(list_findings("cash_repeated", Level.CONFIRM, texts))
 
     def apply(self, session: Session, preview: list[OpenItem]) -> ActionOutcome[Entry]:
         """Book the payment."""
@@ -324,7 +324,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         require_matched_entries(office)
         files = files_for_bank(office, datetime.combine(today, time()))
         require_issued_items(office, files)
-        doubts = list(check_bank_records(office, today)) if files.batches else []
+        doubts = make_advisory(check_bank_records(office, today)) if files.batches else []
         findings = [
             *list_left_out(files.left_out),
             *check_restored_accounts(office),
@@ -332,10 +332,7 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
             *check_batches(office, files.batches, today),
         ]
         digest = compute_digest(files.batches)
-        # A new attempt after a return also needs a statement, and that does stop a strict caller.
-        codes = {item.code for item in doubts} - {item.code for item in findings}
-        codes.update(REVERSAL_CODES)
-        return Plan(files, findings + doubts, digest, needs_key=False, advisory_codes=codes)
+        return Plan(files, findings + doubts, digest, needs_key=False)
 
     def apply(self, session: Session, preview: SepaFiles) -> ActionOutcome[BankFiles]:
         """Write the files."""
@@ -405,8 +402,8 @@ class WithdrawBankFile(Action[None, Withdrawal]):
             "If the bank has the file, or rejected it as a duplicate, its payments would be made "
             "twice. Import the statement instead."
         )
-        finding = Finding("file_maybe_sent", Level.CONFIRM, text)
-        return Plan(None, [finding], needs_key=False, advisory_codes=[finding.code])
+        finding = Finding("file_maybe_sent", Level.CONFIRM, text, is_advisory=True)
+        return Plan(None, [finding], needs_key=False)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[Withdrawal]:
         """Withdraw the file."""

@@ -75,7 +75,7 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
             *check_manual_bookings(office, self._sum_new_amounts(balances), OPENING_BALANCE),
         ]
         digest = compute_digest((balances, self.day, self._sign))
-        return Plan(balances, findings, digest, advisory_codes=["opening_after_invoice"])
+        return Plan(balances, findings, digest)
 
     def apply(
         self, session: Session, preview: list[OpeningBalance]
@@ -122,7 +122,7 @@ class SetOpeningBalances(Action[list[OpeningBalance], list[OpeningBalance]]):
                     name=change.name,
                     number=first[change.member],
                 )
-                yield Finding("opening_after_invoice", Level.WARNING, text)
+                yield Finding("opening_after_invoice", Level.WARNING, text, is_advisory=True)
 
     def _post(self, db: Connection, member: str, change_cents: int) -> None:
         post_opening_balance(db, member, change_cents, self.day)

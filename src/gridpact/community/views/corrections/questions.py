@@ -98,14 +98,16 @@ def list_first_day_questions(office: Office) -> list[Question]:
             accepted=_write_steps(change.accepted),
             present=_write_steps(change.present),
         )
-        note = get_kind(change.entry.fact).first_day_note or ""
+        kind = get_kind(change.entry.fact)
+        note = kind.first_day_note or ""
         command = command_line("answer", office.folder, name, change.first_day or "YYYY-MM-DD")
         message = join_messages(" ", text, note, f"Answer with `{command}`.").in_browser(
             Message(
                 "{subject}: From which day does the new value hold?", subject=change.entry.subject
             )
         )
-        questions.append(Question(name, Finding("first_day_missing", Level.CONFIRM, message)))
+        finding = Finding("first_day_missing", Level.CONFIRM, message, kind.is_advisory)
+        questions.append(Question(name, finding))
     return questions
 
 

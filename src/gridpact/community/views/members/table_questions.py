@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
-REVERSAL_CODES = "mandate_restored", "table_reverts_member"
 _LABELS = LABELS | {
     reversals.DAYS: Message("Days of participation"),
     FACTOR.name: LABELS["percent"],
@@ -59,7 +58,7 @@ def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
             name=person.member.name,
             day=new[0].first_day,
         )
-        return Finding("mandate_restored", Level.CONFIRM, text)
+        return Finding("mandate_restored", Level.CONFIRM, text, is_advisory=True)
     points = {span.point for span in set(old) ^ set(new)}
     before, after = (
         join_messages("; ", *parts) if parts else Message("no entry")
@@ -74,7 +73,7 @@ def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
         before=before,
         after=after,
     )
-    return Finding("table_reverts_member", Level.CONFIRM, text)
+    return Finding("table_reverts_member", Level.CONFIRM, text, is_advisory=True)
 
 
 def _describe_span(subject: str, span: Span) -> Message | str:
