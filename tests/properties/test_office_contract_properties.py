@@ -35,7 +35,7 @@ COUNT_INVOICE_AS_RECEIVED = "cents * (credit = 'sellers')"
         pytest.param(
             {
                 "ledger.supply.handlers.compute_free_share_ppm": ignore_open_offers,
-                "community.actions.contract_steps.compute_free_share_ppm": ignore_open_offers,
+                "community.actions.contracts.steps.compute_free_share_ppm": ignore_open_offers,
             },
             "not refused: offer",
             id="open offers reserve no share",

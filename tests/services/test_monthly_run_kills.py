@@ -38,9 +38,9 @@ RECORD = "actions.monthly_run.steps.save_run"
 KILLS = {
     "approved": ("actions.monthly_run.approval.take_steps", 1),
     "stored-but-not-on-the-ledger": ("actions.billing.issuance.issue._make_task", 1),
-    "on-the-ledger-without-pdfs": ("periods.pdf_files._move_files", 1),
+    "on-the-ledger-without-pdfs": ("billing.pdf_files._move_files", 1),
     "issued": (RECORD, 1),
-    "second-mail-accepted": ("periods.mail.write_list", 4),
+    "second-mail-accepted": ("billing.mail.write_list", 4),
     "sent": (RECORD, 2),
     "debits-stored-without-a-file": ("payments.batches.write_atomically", 1),
     "debit-file-without-payout-file": ("payments.batches.write_atomically", 2),

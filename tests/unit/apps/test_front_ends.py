@@ -663,7 +663,7 @@ def original(built, tmp_path, monkeypatch, mail_server):
     freeze_clock(NOON_S)
     monkeypatch.setattr(payments, "prepare", prepare_real_files)
     # Typesetting takes most of the time, and all front ends share it.
-    for module in ("periods.pdf_files", "actions.reminder_letters"):
+    for module in ("billing.pdf_files", "actions.payments.reminder_letters"):
         monkeypatch.setattr(f"gridpact.community.{module}.write_pdf", lambda *_, **__: b"%PDF")
     return folder
 

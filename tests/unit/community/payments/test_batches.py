@@ -147,7 +147,7 @@ def read_stop(office, action):
 
 
 @pytest.mark.parametrize(
-    "step", ["actions.issuance.issue._make_task", "periods.pdf_files._move_files"]
+    "step", ["actions.billing.issuance.issue._make_task", "billing.pdf_files._move_files"]
 )
 def test_no_money_moves_until_an_interrupted_close_is_finished(june, step):
     with (

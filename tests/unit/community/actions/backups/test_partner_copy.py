@@ -392,7 +392,7 @@ def test_a_stopped_office_asks_the_partners_about_its_removal(partners, monkeypa
     monkeypatch.setattr(Office, "is_rehearsal", False)
     call("community", "pay", office)
     genesis = Office.open(office).genesis
-    for module in ("community.actions.office_copy", "operations.doctor.removal"):
+    for module in ("community.actions.backups.office_copy", "operations.doctor.removal"):
         monkeypatch.setattr(
             f"gridpact.{module}.detect_removal",
             lambda folder: record_removal(folder, genesis, "operator"),

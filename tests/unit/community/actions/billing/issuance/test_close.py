@@ -180,9 +180,9 @@ def test_a_failure_waits_for_the_threads_that_still_write(monkeypatch):
 @pytest.mark.parametrize(
     "step",
     [
-        "actions.issuance.issue._make_task",
-        "actions.issuance.issue.write_list",
-        "periods.pdf_files._move_files",
+        "actions.billing.issuance.issue._make_task",
+        "actions.billing.issuance.issue.write_list",
+        "billing.pdf_files._move_files",
     ],
 )
 def test_an_interrupted_close_is_completed_with_its_first_date(office, monkeypatch, step):
