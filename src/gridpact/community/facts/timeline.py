@@ -2,18 +2,25 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
 
 from gridpact.community.database.timeline import read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.facts.base import Scope
-from gridpact.community.facts.kinds import KINDS
+from gridpact.community.facts.kinds import KINDS, get_kind
 from gridpact.community.members.directory import read_people
+from gridpact.community.members.point_terms import to_steps
 from gridpact.community.members.timeline import Entry
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from gridpact.community.database.timeline import Value
+    from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
 
@@ -36,6 +43,21 @@ def get_timeline(office: Office) -> Timeline:
         latest = office.entries.results["timeline"] = inputs, _compare(office)
     timeline: Timeline = latest[1]
     return timeline
+
+
+def revert_undated(office: Office, people: Sequence[Person]) -> list[Person]:
+    """Return the members as they were before the changes whose first day is missing."""
+    timeline = get_timeline(office)
+    reverted = {person.id: person for person in people}
+    for key, entry in timeline.undated.items():
+        kind = get_kind(entry.fact)
+        if entry.question:
+            earlier = {row: (timeline.values[row], date.max) for row in timeline.rows[key]}
+            reverted = {name: kind.date_rows(person, earlier) for name, person in reverted.items()}
+        elif person := reverted.get(entry.member):
+            steps = {day: str(name) for day, name in to_steps(timeline.values[key]).items()}
+            reverted[person.id] = replace(person, member=kind.date_member(person.member, steps))
+    return list(reverted.values())
 
 
 def _compare(office: Office) -> Timeline:

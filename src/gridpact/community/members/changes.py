@@ -52,10 +52,13 @@ def describe_differences(before: Member, after: Member) -> str:
             if changes:
                 parts.append(f"{point}: {', '.join(changes)}")
         if added := len(new.get(key, ())) - len(old.get(key, ())):
-            parts.append(f"metering point {'added' if added > 0 else 'removed'}: {point}")
+            subject = "row" if key in old and key in new else "metering point"
+            parts.append(f"{subject} {'added' if added > 0 else 'removed'}: {point}")
     old_details = _list_details(before)
     if labels := [key for key, value in _list_details(after).items() if value != old_details[key]]:
         parts.append(f"other {', '.join(labels)}")
+    if bool(before.mandate) != bool(after.mandate):
+        parts.append(f"pays by {'direct debit' if after.mandate else 'transfer'} now")
     if after.vat_steps and after.vat_steps != before.vat_steps:
         parts.append(format_statuses(after, {}))  # The rows may imply a day that nobody meant.
     return "".join(f"; {part}" for part in parts)

@@ -96,6 +96,17 @@ def list_replaced_values(
     return replaced
 
 
+def list_changed_values(before: Sequence[Person], after: Sequence[Person]) -> list[ReplacedValue]:
+    """Return the values that a deliberate change replaces, given the same members in both lists."""
+    return [
+        ReplacedValue(old.id, subject, value, None)
+        for old, new in zip(before, after, strict=True)
+        if old != new
+        for subject, value in read_subjects(old).items()
+        if value != read_subjects(new)[subject]
+    ]
+
+
 class _History:
     """The records with which a change of members is compared."""
 

@@ -90,9 +90,9 @@ def describe_waiting_days(waiting: Mapping[date, list[str]]) -> Iterator[Message
     for first, last, names in spans_of(waiting):
         yield Message(
             "{first} was settled without the readings of {names}. "
-            "Import them, or correct the first day in the member table.",
+            "Import them, or correct the first or last day in the member table.",
             "{count} days from {first} on were settled without the readings of {names}. "
-            "Import them, or correct the first day in the member table.",
+            "Import them, or correct the first or last day in the member table.",
             count=(last - first).days + 1,
             first=first,
             names=", ".join(names),

@@ -162,3 +162,24 @@ def test_a_strict_script_stops_only_at_the_questions_of_earlier_releases(office)
     enter(folder, change | {"price": 0.14})
     with pytest.raises(InputError):
         check_strictly()
+
+
+@pytest.mark.parametrize(
+    ("column", "older", "newer", "key"),
+    [
+        ("share", "100%", "25%", "members.share"),
+        ("participation", "100%", "50%", "members.factor"),
+        ("price", 0.12, 0.14, "members.price"),
+        ("vat", "private", "standard", "vat:m1"),
+    ],
+)
+def test_the_right_table_undoes_an_older_one_with_its_first_days(office, column, older, newer, key):
+    row = {"direction": "generation"} if column == "vat" else {}
+    folder = start(office, row | {column: older})
+    enter(folder, row | {column: newer})
+    Community(folder).apply(SetFirstDay(key, DAYS[1]))
+    people = read_people(folder)
+    for _ in range(2):
+        assert enter(folder, row | {column: older})
+        assert enter(folder, row | {column: newer}) == []
+        assert read_people(folder) == people

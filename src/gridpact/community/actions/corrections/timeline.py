@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
@@ -22,10 +23,11 @@ from gridpact.community.database.answers import Answer, insert_answers
 from gridpact.community.database.connection import write_database
 from gridpact.community.facts.kinds import get_kind
 from gridpact.community.facts.timeline import get_timeline
-from gridpact.community.findings import Level, build_stop, list_findings
+from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.members.directory import read_people, write_people
 from gridpact.community.members.point_terms import drop_repeats
+from gridpact.community.members.reversals import list_changed_values
 from gridpact.community.members.timeline import list_dates
 from gridpact.community.views.corrections.questions import list_timeline_questions
 from gridpact.core.errors import InputError, Problem
@@ -34,7 +36,6 @@ from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from datetime import date
 
     from gridpact.community.actions.members.registration.update import Update
     from gridpact.community.member_types import Person
@@ -110,9 +111,17 @@ class SetFirstDay(Action[DatedValue, None]):
         timeline = get_timeline(office)
         earlier = {key: (timeline.values[key], self.day) for key in timeline.rows[self.key]}
         kind = get_kind(timeline.undated[self.key].fact)
-        people = [kind.date_rows(person, earlier) for person in read_people(office.folder)]
+        known = read_people(office.folder)
+        people = [kind.date_rows(person, earlier) for person in known]
         update = plan_refresh(office, people)
+        # Only the answer gives up the accepted values. From now on, a table with them is older.
+        accepted = {key: (value, date.max) for key, (value, _) in earlier.items()}
+        before = [kind.date_rows(person, accepted) for person in known]
+        update = update._replace(replaced=[*list_changed_values(before, people), *update.replaced])
         findings = list_findings("correction", Level.NOTE, (c.describe() for c in update.changes))
+        if findings:
+            text = Message("These amounts offset those that were shown when the value was entered.")
+            findings.append(Finding("correction", Level.NOTE, text))
         return Plan(DatedValue(update=update), findings, digest)
 
     def _save_rows(self, session: Session, update: Update) -> None:

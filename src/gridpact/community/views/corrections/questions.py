@@ -92,11 +92,14 @@ def list_first_day_questions(office: Office) -> list[Question]:
     questions = []
     for change in list_undated_changes(office):
         name = f"{FIRST_DAY}{change.key}"
+        present: str | Message = _write_steps(change.present)
+        if change.accepted[1:] and not change.present[1:]:
+            present = Message("{value} for all days", value=present)
         text = Message(
             "{subject}: {accepted} so far, and {present} now. From which day does that hold?",
             subject=change.entry.subject,
             accepted=_write_steps(change.accepted),
-            present=_write_steps(change.present),
+            present=present,
         )
         kind = get_kind(change.entry.fact)
         note = kind.first_day_note or ""

@@ -24,6 +24,7 @@ from gridpact.community.database.members import save_members
 from gridpact.community.database.replaced_values import ReplacedValue, insert_replaced_values
 from gridpact.community.database.timeline import save_tariffs
 from gridpact.community.facts.differences import correct_open_tariffs
+from gridpact.community.facts.timeline import revert_undated
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.members.changes import describe_differences, warn_about_past_days
 from gridpact.community.members.column_mapping import read_mappings, remember_mapping
@@ -129,7 +130,10 @@ def update_of(office: Office, path: Path, columns: Mapping[str, str] | None = No
         chosen=columns,
         remembered=read_mappings(office.folder),
     )
-    people = keep_first_days(office.folder, known, identify_entries(office, known, table.entries))
+    # An older table may have removed first days, which the right one then gets back.
+    accepted = revert_undated(office, known)
+    people = identify_entries(office, accepted, table.entries)
+    people = keep_first_days(office.folder, accepted, people)
     if not table.marks_own:  # Another program's export never has the column.
         people = keep_ownership(known, people)
     update = plan_update(correct_open_tariffs(office), known, people, table.entries)
