@@ -7,6 +7,6 @@ from tests.properties.office_table_driver import TableSequence
 from tests.support.searches import cases
 
 
-@cases("seed", [0], range(1, 12))
+@cases("seed", [0, 101], range(1, 12))
 def test_documents_agree_with_the_model(seed):
     run_sequence(seed, Counter(), TableSequence)
