@@ -214,6 +214,14 @@ def world_with_one_seat() -> Bench:
     return bench
 
 
+def world_with_rules_9() -> Bench:
+    bench = fork(world_with_one_seat())
+    for version in (7, 8, 9):
+        bench.accept(bench.write(OPERATOR, Kind.RAISE_RULES, RaiseRules(version, 0)))
+        pass_barrier(bench)
+    return bench
+
+
 def sealed(bench: Bench, sender: str, start_s: int) -> Signed:
     hashed = sha256(sealed_payload(SEAL_SALT, HIDDEN))
     commitment = order_commitment(sender, SEALED, start_s, hashed)
@@ -831,6 +839,7 @@ WORLDS |= {kind.name.lower(): parent_cases.world for kind in parent_cases.ROWS}
 WORLDS |= {
     kind.name.lower(): oversight_cases.world for kind in oversight_cases.ROWS | price_cases.ROWS
 }
+WORLDS |= dict.fromkeys(("rating", "order_batch"), world_with_rules_9)
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 
@@ -862,6 +871,8 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
         lines += text
         refused = [verdict for verdict in verdicts if verdict != Verdict.ACCEPTED]
         assert refused == sorted(refused), f"{title}: not by descending precedence"
+        is_known = Verdict.UNKNOWN_KIND not in verdicts
+        assert is_known or title == "any kind", f"{title}: its world needs newer rules"
         shown |= set(verdicts)
     lines.append("# What waits for a barrier is accepted first; this is what its claim comes to.")
     text, verdicts = block("at the barrier", barrier_rows(), start, verdict_at_barrier)
