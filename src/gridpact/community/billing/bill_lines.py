@@ -94,15 +94,17 @@ class BillLines:
         name = name_bill(period, seller)
         return self._read(member, name) + self._moved_to[member, name]
 
-    def list_corrections(self, member: str, period: str, seller: str = "") -> list[BillLine]:
-        """Return the lines for days of a closed period that wait on the member's open bills."""
+    def list_corrections(
+        self, member: str, periods: Collection[str], seller: str = ""
+    ) -> list[BillLine]:
+        """Return the lines for days of closed periods that wait on the member's open bills."""
         names = self._open_bills[member]
         if seller:
             names = [
                 name for name in self._open_seller_bills[member] if parse_seller(name) == seller
             ]
         lines = (line for name in names for line in self._read(member, name))
-        return [line for line in lines if self._calendar.name_period(get_day(line)) == period]
+        return [line for line in lines if self._calendar.name_period(get_day(line)) in periods]
 
     def list_obsolete_bills(self, member: str, period: str) -> list[str]:
         """Return the open bills that no period's close would reach, and so are closed with this."""

@@ -157,7 +157,7 @@ def _read_parcels(
         index = BillLines(store, office, closed)
         for member in members:
             lines = [line for name in later for line in index.list_invoiced(member, name)]
-            lines += (line for name in periods for line in index.list_corrections(member, name))
+            lines += (line for name in periods for line in index.list_corrections(member, [name]))
             # A reversal must cancel its line first, since both may have a price that is gone.
             energies: Counter[Parcel] = Counter()
             for line in lines:

@@ -49,6 +49,10 @@ class Run(msgspec.Struct, frozen=True, kw_only=True):
     downloaded: tuple[str, ...] = ()
     """The names of the SEPA files that were downloaded from the run's page."""
 
+    def is_after(self, file: str) -> bool:
+        """Return whether a SEPA file, whose name begins with its time, predates the approval."""
+        return file < f"{self.approved:%Y-%m-%d-%H%M}"
+
     def is_due(self, now: datetime) -> bool:
         """Return whether the server has to continue the run now."""
         return bool(self.pending) and (self.retry_at is None or self.retry_at <= now)

@@ -150,7 +150,8 @@ def describe_locked_year(day: date) -> InputError:
         "This would change the books on {day}, but {year} is locked.", day=day, year=str(day.year)
     )
     remedy = Message(
-        "If the date is right, unlock the year with `gridpact community lock --undo`."
+        "If the date is right, unlock it with `gridpact community lock FOLDER {year} --undo`.",
+        year=str(day.year),
     ).in_browser(Message("If the date is right, unlock the year under Reports."))
     return build_stop("year_locked", [Problem("", join_messages(" ", text, remedy))])
 

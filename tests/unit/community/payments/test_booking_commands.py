@@ -173,7 +173,9 @@ def test_a_question_offers_open_items_and_batches_or_the_similar_entry(shared_ju
     total = add(books, State.UNDONE, row(192, "Ben Kern"), similar_id=1)
     questions = list_questions(books, [1, 2, 3])
     assert questions[0] == Question(double, (), (), original)
-    assert questions[1]._replace(candidates=()) == Question(total, (), (JUNE_DEBITS,), None)
+    assert questions[1]._replace(candidates=(), guesses=()) == Question(
+        total, (), (JUNE_DEBITS,), None
+    )
     assert {item.reference for item in questions[1].candidates} == {BEN_JUNE, BEN_JULY}
 
 

@@ -159,7 +159,8 @@ class Runner:
         plan = self.plan(action)
         self.report(plan.findings)
         outcome = self.apply(action, plan)
-        self.report(outcome.findings)
+        # A step of the monthly run repeats checks of its plan.
+        self.report(item for item in outcome.findings if item not in plan.findings)
         return outcome
 
     def encode_findings(self) -> list[dict[str, object]]:

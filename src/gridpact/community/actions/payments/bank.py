@@ -55,7 +55,7 @@ from gridpact.community.views.billing.monthly_run import check_bank_records
 from gridpact.community.views.members.table_questions import check_restored_accounts
 from gridpact.community.views.payments.bank_files import list_earlier_files
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, Money
+from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
@@ -397,12 +397,20 @@ class WithdrawBankFile(Action[None, Withdrawal]):
 
     def plan(self, office: Office, today: date) -> Plan[None]:
         """Find the file, and ask whether the bank really lacks it."""
-        require_withdrawable(office, self.file)
+        batches = require_withdrawable(office, self.file)
         text = Message(
             "If the bank has the file, or rejected it as a duplicate, its payments would be made "
             "twice. Import the statement instead."
         )
-        finding = Finding("file_maybe_sent", Level.CONFIRM, text, is_advisory=True)
+        size = Message(
+            "The file has {count} payment of {amount}.",
+            "The file has {count} payments of {amount} in total.",
+            count=sum(len(batch.items) for batch in batches),
+            amount=_to_money(office, abs(sum(batch.cents for batch in batches))),
+        )
+        finding = Finding(
+            "file_maybe_sent", Level.CONFIRM, join_messages(" ", size, text), is_advisory=True
+        )
         return Plan(None, [finding], needs_key=False)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[Withdrawal]:

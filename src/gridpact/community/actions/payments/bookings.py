@@ -64,6 +64,8 @@ class Question(NamedTuple):
     """The remedy if the entry names an invoice that is paid to its seller, or is a short sum."""
     accounts: tuple[OpenItem, ...] = ()
     """The payments on account of the members whose IBAN the entry has."""
+    guesses: tuple[OpenItem, ...] = ()
+    """The candidates that match only by amount or name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -354,23 +356,23 @@ def _count_outcomes(
 
 def list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question, ...]:
     """Return the bank entries among `ids` that a person must assign, with suggested matches."""
-    return tuple(
-        Question(
-            entry,
-            # Of a direct invoice's payment, only the other invoices that it names are likely.
-            tuple(
-                item
-                for item in books.matcher.suggest(entry.row)
-                if not note or books.matcher.compare(entry.row, item).reference
-            ),
-            tuple(books.matcher.list_open_batches(entry.row)),
-            books.entries[entry.similar_id]
-            if entry.similar_id and entry.state is State.POSSIBLE_DUPLICATE
-            else None,
-            note,
-            () if note else suggest_accounts(books.office, entry.row),
-        )
-        for entry in map(books.entries.__getitem__, ids)
-        if entry.state in PENDING
-        for note in (books.explain_direct(entry.row.text) or books.explain_short_sum(entry.row),)
+    entries = map(books.entries.__getitem__, ids)
+    return tuple(_build_question(books, entry) for entry in entries if entry.state in PENDING)
+
+
+def _build_question(books: Reconciliation, entry: Entry) -> Question:
+    row = entry.row
+    note = books.explain_direct(row.text) or books.explain_short_sum(row)
+    matches = [(item, books.matcher.compare(row, item)) for item in books.matcher.suggest(row)]
+    # Of a direct invoice's payment, only the other invoices that it names are likely.
+    matches = [(item, same) for item, same in matches if not note or same.reference]
+    is_duplicate = entry.state is State.POSSIBLE_DUPLICATE
+    return Question(
+        entry,
+        tuple(item for item, _ in matches),
+        tuple(books.matcher.list_open_batches(row)),
+        books.entries[entry.similar_id] if entry.similar_id and is_duplicate else None,
+        note,
+        () if note else suggest_accounts(books.office, row),
+        tuple(item for item, same in matches if not (same.reference or same.iban)),
     )

@@ -30,6 +30,7 @@ from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.gaps import find_market_estimates
 from gridpact.community.readings.inbox import describe_held_days
 from gridpact.community.readings.quality import describe_market_estimates, find_marks
+from gridpact.community.views.corrections.debits import check_corrected_debits
 from gridpact.community.views.members.change_requests import check_pending_requests
 from gridpact.community.views.readings.completeness import assess_days
 from gridpact.core.text.translation import DayRange, Message, Money
@@ -99,12 +100,15 @@ def check_batches(office: Office, batches: Sequence[Batch], today: date) -> list
     """Return the findings on the documents that SEPA batches would collect or pay out."""
     periods, members = _read_periods(office.folder), defaultdict(set)
     owners, member_ids = read_owners(office), set()
+    debits = []
     for batch in batches:
         for item in batch.items:
             member_ids.add(owners[item.reference])
             if item.reference in periods:  # A seller's sales account has no documents.
                 member, period = periods[item.reference]
                 members[period].add(member)
+                if item.cents > 0:
+                    debits.append((member, item.cents))
     with read_database(office.folder) as db:
         bills = [
             bill
@@ -116,11 +120,20 @@ def check_batches(office: Office, batches: Sequence[Batch], today: date) -> list
     doubts = _check(office, members, Counter(), corrected, today)
     return [
         *check_pending_requests(office, member_ids),
+        *check_corrected_debits(office, debits),
         *check_new_attempts(office, batches, today),
         *check_manual_payouts(office, (item for batch in batches for item in batch.items)),
         *(item for item in doubts if item.code not in _ON_DOCUMENTS),
         *note_replaced_files(office, batches),
     ]
+
+
+def list_paid_periods(office: Office, batches: Sequence[Batch]) -> list[DayRange]:
+    """Return the periods of the documents that SEPA batches collect or pay out."""
+    periods = _read_periods(office.folder)
+    references = (item.reference for batch in batches for item in batch.items)
+    names = {periods[reference][1] for reference in references if reference in periods}
+    return sorted(DayRange(*office.settings.days_of(name)) for name in names)
 
 
 def check_statements(office: Office, known: Iterable[Discrepancy] = ()) -> list[Finding]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.community.billing.agreed_fees import get_configured_fees
@@ -73,9 +72,9 @@ def iterate_waiting_energy(
         return
     with facts.office.ledger() as store:
         index = BillLines(store, facts.office, facts.closed)
-        for series, period in product(_list_series(facts), periods):
+        for series in _list_series(facts):
             sign = -1 if series.kind == "invoice" else 1  # On the ledger, + is a credit.
-            for line in index.list_corrections(series.member, period, series.issuer):
+            for line in index.list_corrections(series.member, periods, series.issuer):
                 if ENERGY_KINDS.get(line.kind) == series.kind:
                     shared_wh = get_energy_wh(line) if line.kind in KINDS else 0
                     yield series, get_day(line), shared_wh, sign * line.amount_nano

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 import re
 from contextlib import contextmanager
-from datetime import date
+from datetime import date, timedelta
 from shutil import copytree
 
 import pytest
 from lxml import html
 from tests.support import monthly_run as support
-from tests.support.monthly_run import JULY_3, JUNE, NUMBERS, open_session
+from tests.support.monthly_run import AUGUST_3, JULY, JULY_3, JUNE, NUMBERS, open_session
 from tests.support.seller_invoices import make_market
 from tests.unit.apps.web.office_client import clicking, press, words_of
 from typer.testing import CliRunner
@@ -23,9 +23,10 @@ from gridpact.community.actions.backups.office_copy import ChooseTarget, Release
 from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.actions.billing.documents import CancelDocument, ClosePeriod
+from gridpact.community.actions.corrections.manual_rows import AddManualRow
 from gridpact.community.actions.execution import perform
 from gridpact.community.actions.monthly_run.approval import ApproveRun
-from gridpact.community.actions.payments.bank import RecordCashPayment
+from gridpact.community.actions.payments.bank import CreateBankFiles, RecordCashPayment
 from gridpact.community.actions.requests import Request
 from gridpact.community.backups.targets.types import Target
 from gridpact.community.database.connection import write_database
@@ -143,6 +144,42 @@ def test_a_strict_script_withdraws_a_file_and_is_warned(own):
     (finding,) = json.loads(CliRunner().invoke(app, command).stdout)["findings"]
     assert (finding["code"], finding["level"]) == ("file_maybe_sent", "confirm")
     assert file not in {batch.file for batch in batches_of(Office.open(own))}
+
+
+def test_the_run_tells_an_earlier_file_from_its_own(own):
+    do(own, ClosePeriod(JUNE))
+    earlier = {path.name for path in do(own, CreateBankFiles(), AUGUST_3).result.summaries}
+    session = open_session(own, AUGUST_3)
+    session.now += timedelta(minutes=5)
+    perform(ApproveRun(JULY), session, Request("web", "office"))
+    names = {batch.file for batch in batches_of(Office.open(own))}
+    assert set() < earlier < names
+    with clicking(own, today=AUGUST_3) as office:
+        page = office.get(f"/office/closing/{JULY}/run")
+    for name in names:
+        (row,) = select(page, f"//li[@data-step][contains(., '{name}')]")
+        state = row.get("data-state"), row.xpath(".//@data-finding")
+        assert state == (("", ["file_not_booked"]) if name in earlier else ("wait", []))
+        assert ("June 2026" if name in earlier else "July 2026") in " ".join(
+            row.text_content().split()
+        )
+
+
+@pytest.mark.parametrize(("cents", "warns"), [(-96, True), (-500, True), (-90, False), (96, False)])
+def test_a_debit_that_a_correction_takes_back_is_reported(own, cents, warns):
+    do(own, ClosePeriod(JUNE))
+    do(own, AddManualRow("1", cents, "Wrong reading", JUNE))
+    before = CreateBankFiles().plan(Office.open(own), JULY_3)
+    advisory = [item.code for item in before.findings if item.is_advisory]
+    assert ("debit_corrected" in advisory) == warns
+    if cents == -500:  # The remedy leaves nothing of the debit.
+        do(own, ClosePeriod(JULY), AUGUST_3)
+        after = CreateBankFiles().plan(Office.open(own), AUGUST_3)
+        debited = {
+            item.iban for batch in after.preview.batches for item in batch.items if item.cents > 0
+        }
+        assert before.preview.batches[0].items[0].iban not in debited
+        assert "debit_corrected" not in {item.code for item in after.findings}
 
 
 def test_a_form_without_a_preview_asks_about_warnings(own):

@@ -73,7 +73,7 @@ class Printer:
 
     def format_questions(self, questions: Sequence[Question]) -> Iterator[str]:
         """Yield the unmatched entries with their suggestions, and the ways to decide them."""
-        for entry, candidates, batches, similar, note, accounts in questions:
+        for entry, candidates, batches, similar, note, accounts, guesses in questions:
             yield f"! {self.format_entry(entry)}"
             yield _printable(f"  {entry.row.text}")
             if note:
@@ -86,20 +86,24 @@ class Printer:
             for batch in batches:
                 state = ", withdrawn" if batch.is_withdrawn else ""
                 yield f"  suggestion: batch {batch.id} of {batch.day}{state}"
-            for item in candidates:
-                amount = self.format_cents(item.open_cents)
-                yield f"  suggestion: {self._name(item.reference)}, {amount} open"
+            # The payer's account follows its invoices, but precedes those that only look similar.
+            yield from (self._suggest(item) for item in candidates if item not in guesses)
             for item in accounts:
                 member = parse_account_reference(item.reference)
                 yield _printable(
                     f"  suggestion: payment on account, by the IBAN of {item.member.name}:"
                 )
                 yield f"    {self._hint('assign')} {entry.label}={member}"
+            yield from map(self._suggest, guesses)
         if questions:
             yield f"To book an entry: {self._hint('assign')} {questions[0].entry.label}=INVOICE"
             yield f"If it pays no invoice: {self._hint('ignore')} {questions[0].entry.label}"
         if label := next((q.entry.label for q in questions if q.similar), None):
             yield f"If it repeats an earlier entry: {self._hint('duplicate')} {label}"
+
+    def _suggest(self, item: OpenItem) -> str:
+        amount = self.format_cents(item.open_cents)
+        return f"  suggestion: {self._name(item.reference)}, {amount} open"
 
     def format_refunds(self, office: Office, known: Mapping[str, int]) -> Iterator[str]:
         """Yield the unconfirmed overpayments that exceed the `known` cents of their reference."""

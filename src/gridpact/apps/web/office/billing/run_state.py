@@ -24,7 +24,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.members.change_requests import list_pending_requests
 from gridpact.community.readings.inbox import list_held
 from gridpact.community.views.backups.office_copy import describe_state, list_held_back
-from gridpact.community.views.billing.checks import check_batches
+from gridpact.community.views.billing.checks import check_batches, list_paid_periods
 from gridpact.community.views.billing.monthly_run import check_bank_records
 from gridpact.community.views.billing.periods import find_state
 from gridpact.core.errors import InputError
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from gridpact.community.payments.balances import Due
     from gridpact.community.views.payments.finances import Finances
     from gridpact.community.views.snapshot import Snapshot
-    from gridpact.core.text.translation import Message
+    from gridpact.core.text.translation import DayRange, Message
 
 _latest: list[tuple[object, Plan[Proposal]]] = []
 """Cache of the last proposal, which would take seconds to draft for each request."""
@@ -52,6 +52,8 @@ class Steps(NamedTuple):
     retried: set[str]
     """The numbers of the documents that the server will try to send again."""
     files: list[BankFile]
+    periods: dict[str, list[DayRange]]
+    """The periods whose documents each file pays, by the file's name."""
     downloaded: set[str]
     next_digest: str
     """The digest of the SEPA files that can be created now."""
@@ -124,6 +126,7 @@ def describe_steps(
     unpaid = [due for due in snapshot.dues if due.cents > 0 and due.item.reference in references]
     missing = {(due.file, due.item.reference) for due in missed}
     booked_until = finances.booked_until or date.min
+    files = _list_period_files(snapshot, finances, period)
     return Steps(
         finances=finances,
         delivery=describe_delivery(snapshot, period) if period.documents else None,
@@ -133,7 +136,8 @@ def describe_steps(
             if item.level is Level.STOP or item.code in {"mail_deferred", "mail_rejected"}
         ],
         retried=set(run.numbers if run and "send" in run.pending else ()),
-        files=_list_period_files(snapshot, finances, period),
+        files=files,
+        periods={file.name: list_paid_periods(office, file.batches) for file in files},
         downloaded={name for item in read_runs(office.folder).values() for name in item.downloaded},
         next_digest=compute_digest(batches),
         next_findings=[

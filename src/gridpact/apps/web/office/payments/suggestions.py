@@ -57,7 +57,7 @@ def suggest(finances: Finances, entries: Iterable[Entry]) -> list[Choices]:
             describe_entry(finances, similar) if similar else None,
             note,
         )
-        for entry, candidates, batches, similar, note, accounts in questions
+        for entry, candidates, batches, similar, note, accounts, _ in questions
     ]
 
 

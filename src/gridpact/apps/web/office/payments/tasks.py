@@ -66,11 +66,11 @@ def _list_downloads(
 ) -> Iterator[Task]:
     """Remind of the files since the last run that nobody has fetched, until they are due."""
     fetched = {name for run in runs.values() for name in run.downloaded}.union(doubtful)
-    since = runs[last].issue_date.isoformat()  # A file's name begins with its date.
     days = {
         (due.file, due.sent)
         for due in (amount.due for amount in finances.open_amounts)
-        if due.sent and due.sent >= finances.today and due.file >= since and due.file not in fetched
+        if due.sent and due.sent >= finances.today and due.file not in fetched
+        if not runs[last].is_after(due.file)
     }
     if days:
         title = Message(

@@ -223,8 +223,10 @@ class _EarlierLines(BillLines):
 
     corrections_max: int | None = None
 
-    def list_corrections(self, member: str, period: str, seller: str = "") -> list[BillLine]:
-        return super().list_corrections(member, period, seller)[: self.corrections_max]
+    def list_corrections(
+        self, member: str, periods: Collection[str], seller: str = ""
+    ) -> list[BillLine]:
+        return super().list_corrections(member, periods, seller)[: self.corrections_max]
 
 
 def _fit_corrections(

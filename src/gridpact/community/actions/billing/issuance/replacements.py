@@ -75,7 +75,7 @@ def _draft(
             [line for line in lines if get_purpose(line) == old.purpose]
             for lines in (
                 index.list_invoiced(member, period, seller),
-                index.list_corrections(member, period, seller),
+                index.list_corrections(member, [period], seller),
             )
         )
         if seller:
