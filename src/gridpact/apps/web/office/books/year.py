@@ -162,5 +162,5 @@ def render_report(
 ) -> Response[str]:
     """Render a page in the frame of the reports, which links to the other years."""
     years = [str(year) for year in _list_years(request, get_finances(request))]
-    year, template = str(read_year(request)), f"office/reports/{name}.html"
+    year, template = str(read_year(request)), f"office/books/{name}.html"
     return render(request, template, status=status, year=year, years=years, **values)
