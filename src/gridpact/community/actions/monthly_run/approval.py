@@ -36,6 +36,7 @@ from gridpact.community.views.billing.monthly_run import (
     check_bank_records,
 )
 from gridpact.community.views.billing.periods import State
+from gridpact.community.views.members.table_questions import check_restored_accounts
 from gridpact.community.views.payments.bank_files import check_files
 from gridpact.community.views.questions import check_questions
 from gridpact.core.errors import InputError, Problem
@@ -109,6 +110,8 @@ class ApproveRun(Action[Proposal, Report]):
     def apply(self, session: Session, preview: Proposal) -> ActionOutcome[Report]:
         """Store the approval, and take its steps."""
         folder, closing = session.office.folder, preview.closing
+        # The bank's step words the questions about accounts differently from the close.
+        shown = [*closing.findings, *check_restored_accounts(session.office)]
         run = Run(
             period=self.period,
             approved=session.now,
@@ -116,9 +119,7 @@ class ApproveRun(Action[Proposal, Report]):
             numbers=tuple(document.number for document in preview.documents),
             digest=closing.digest,
             references=tuple(item.reference for item in preview.earlier),
-            confirmed=tuple(
-                hash_finding(item) for item in closing.findings if item.code not in BANK_CODES
-            ),
+            confirmed=tuple(hash_finding(item) for item in shown if item.code not in BANK_CODES),
             is_automatic=self.is_automatic,
             follows_restore=is_restored(folder),
         )

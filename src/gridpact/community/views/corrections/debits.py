@@ -9,6 +9,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.invoicing.types import round_to_cents
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.views.corrections.pending import iterate_adjustments, iterate_waiting_energy
+from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT, PERMILLE, floor_divide
 
@@ -26,9 +27,12 @@ def check_corrected_debits(office: Office, debits: Sequence[tuple[str, int]]) ->
     if not debits:
         return
     facts = get_mode(office).read_facts()
-    rows = [(series, row.vat, row.amount_nano) for series, row in iterate_adjustments(facts)]
-    energy = iterate_waiting_energy(facts, facts.closed)
-    rows += ((series, facts.get_vat(series, day), nano) for series, day, _, nano in energy)
+    try:
+        rows = [(series, row.vat, row.amount_nano) for series, row in iterate_adjustments(facts)]
+        energy = iterate_waiting_energy(facts, facts.closed)
+        rows += ((series, facts.get_vat(series, day), nano) for series, day, _, nano in energy)
+    except InputError:  # `close` reports the missing tax rate.
+        return
     credit_nano: Counter[str] = Counter()
     for series, vat, net_nano in rows:
         gross_nano = floor_divide(net_nano * (PERMILLE + vat.rate_permille), PERMILLE)

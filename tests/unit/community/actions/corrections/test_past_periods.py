@@ -373,7 +373,7 @@ def test_an_invalid_manual_row_is_rejected(books, row):
 def test_a_manual_row_may_reach_the_limits_of_its_amount_and_its_text(books):
     for cents, text in ((1, "x"), (-(10**8), "x" * 100)):
         row = books.plan(AddManualRow("Ada", cents, f" {text}\n")).preview
-        assert row[:-1] == (0, "m1", "invoice", text, cents, "", True)
+        assert row[:7] == (0, "m1", "invoice", text, cents, "", True)
     with pytest.raises(InputError) as error:
         books.plan(AddManualRow("Ada", 10**8 + 1, "x" * 101, DECEMBER))
     assert [problem.where for problem in error.value.problems] == ["amount", "text", "period"]
