@@ -150,10 +150,16 @@ def keep_first_days(folder: Path, known: Sequence[Person], people: list[Person])
             if key in stored and (answer := answers.get(key))
             if str(drop_repeats(term.list_values(rows))) == answer.value
             if term.get_value(rows[-1]) == term.get_value(stored[key][-1])
-            for first_day in (date.fromisoformat(answer.answer),)
+            for first_day in (_find_first_day(answer.answer, term.list_values(stored[key]), rows),)
             # A table with both rows, and one value in them, corrects the earlier row on purpose.
             if not any(a.last_day + _DAY == b.first_day == first_day for a, b in pairwise(rows))
         }
         if earlier:
             dated = [term.date_rows(person, earlier) for person in dated]
     return dated
+
+
+def _find_first_day(answer: str, stored: Value, rows: Sequence[Holding]) -> date:
+    """Return the answered day, unless the only row's value has been given another one since."""
+    latest = max(to_steps(drop_repeats(stored)))
+    return latest if len(rows) == 1 and latest > FIRST_DATE else date.fromisoformat(answer)

@@ -183,3 +183,15 @@ def test_the_right_table_undoes_an_older_one_with_its_first_days(office, column,
         assert enter(folder, row | {column: older})
         assert enter(folder, row | {column: newer}) == []
         assert read_people(folder) == people
+
+
+def test_a_mistyped_first_day_is_moved_by_a_table_with_both_rows(office):
+    folder = start(office, {}, SharingKey.DYNAMIC)
+    half = {"participation": "50%"}
+    enter(folder, half)
+    Community(folder).apply(SetFirstDay("members.factor", DAYS[1]))
+    assert enter(folder, {"to": DAYS[1]}, half | {"from": DAYS[2]}) == []
+    assert sum_cents(folder) == (8 + 8 + 4) * 12
+    # The treasurer's usual table must not bring the mistyped day back.
+    assert enter(folder, half) == []
+    assert sum_cents(folder) == (8 + 8 + 4) * 12

@@ -68,7 +68,11 @@ class SetFirstDay(Action[DatedValue, None]):
         """Write the accepted value before the day, and the new one from it."""
         undated = get_timeline(office).undated
         if (entry := undated.get(self.key)) is None:
-            text = Message("No first day is missing for {key}.", key=self.key)
+            text = Message(
+                "No first day is missing for {key}. To change one, edit its date in the settings "
+                "or in the member's details.",
+                key=self.key,
+            )
             raise build_stop("question_not_open", [Problem("", text)])
         if not FIRST_DATE <= self.day <= LAST_DATE:
             text = Message("{day} is not a possible first day. Check the year.", day=self.day)

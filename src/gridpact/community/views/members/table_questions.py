@@ -54,7 +54,7 @@ def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
     if item.subject == reversals.MANDATE and new:
         text = Message(
             "The member table brings back the mandate that {name} signed on {day}, which was "
-            "ended or replaced. Correct the mandate, unless it is still valid.",
+            "ended or replaced. Unless it is still valid, import the latest table or remove it.",
             name=person.member.name,
             day=new[0].first_day,
         )
@@ -67,7 +67,7 @@ def _describe_reversal(person: Person, item: ReplacedValue) -> Finding:
     )
     text = Message(
         "The member table may be outdated for {name} ({subject}). Before: {before}. In the table: "
-        "{after}. Correct the member, unless the table is right.",
+        "{after}. If it is outdated, import the latest table or correct the member.",
         name=person.member.name,
         subject=join_messages(", ", _LABELS[item.subject], *sorted(points)),
         before=before,
