@@ -47,7 +47,7 @@ class Application(NamedTuple):
     number: int
     received: datetime
     fields: dict[str, str]
-    """The member's fields, as `membership.fields` names them."""
+    """The member's fields, as `members.fields` names them."""
     consent: str
     """The text of the mandate to which the applicant agreed; empty for payment by transfer."""
     member_id: str

@@ -37,7 +37,7 @@ class ChangeRequest(msgspec.Struct, frozen=True, kw_only=True):
     kind: Kind
     received: datetime
     old: dict[str, str]
-    """The member's values when the request was made, as `membership.fields` names them."""
+    """The member's values when the request was made, as `members.fields` names them."""
     new: dict[str, str]
     consent: str = ""
     """The text of the mandate to which the member agreed; empty without a direct debit."""
