@@ -93,6 +93,7 @@ def test_each_form_of_pay_does_the_same_as_its_bank_command(old, new, monkeypatc
     monkeypatch.setattr(bank, "Runner", Runner)
     monkeypatch.setattr(bank, "open_office", lambda folder: folder)
     monkeypatch.setattr(bank, "_list_entries", list_entries)
+    monkeypatch.setattr("gridpact.community.payments.balances.unconfirmed_refunds", lambda _: {})
     assert reach(f"pay FOLDER {old}") == reach(f"bank {new}")
     decisions = {"assign": "paid", "ignore": "ignored", "duplicate": "duplicates"}
     if field := decisions.get(new.split()[0]):
