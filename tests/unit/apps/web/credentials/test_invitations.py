@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from shutil import copytree, ignore_patterns
+
 import pytest
 from tests.unit.apps.web.conftest import PASSWORD, join
 from typer.testing import CliRunner
@@ -53,7 +55,9 @@ def test_an_invitation_changes_no_account_of_another_kind(accounts, people):
 
 
 @pytest.mark.parametrize(("role", "home"), [("office", Role.OPERATOR), ("auditor", Role.AUDITOR)])
-def test_the_command_invites_operators_and_auditors(folder, role, home):
+def test_the_command_invites_operators_and_auditors(folder, tmp_path, role, home):
+    # An invitation enters the history, and other tests share the folder.
+    folder = copytree(folder, tmp_path / "c", ignore=ignore_patterns("accounts.sqlite*"))
     command = ["invite", str(folder), f"new {role}", "--role", role, "--url", "https://a.example/"]
     said = CliRunner().invoke(cli, ["community", *command]).stdout
     link, _, token = said.split()[-1].rpartition("/")
