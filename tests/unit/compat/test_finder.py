@@ -36,17 +36,25 @@ def test_every_row_of_the_table_leads_to_a_file():
     assert [old for old, new in MOVED.items() if not has_file(f"gridpact.{new}")] == []
 
 
-@pytest.mark.parametrize(("former", "current"), ABSORBED.items())
-def test_a_package_has_the_names_of_the_module_that_it_replaced(former, current):
-    package, module = (import_module(f"gridpact.{path}") for path in (former, current))
+def test_a_package_has_the_names_of_the_module_that_it_replaced():
+    # pytest loads packages for their doctests without the finder, so this needs its own process.
+    program = """
+from importlib import import_module
+from gridpact.compat.paths import ABSORBED
+
+for paths in ABSORBED.items():
+    package, module = (import_module(f"gridpact.{path}") for path in paths)
     own = {
         name: value
         for name, value in vars(module).items()
         if getattr(value, "__module__", "") == module.__name__
     }
-    assert own
-    assert {name: getattr(package, name) for name in own} == own
+    assert own and own == {name: getattr(package, name) for name in own}, paths
     assert not hasattr(package, "nothing")
+    print(paths[0])
+"""
+    result = run_python("-c", program)
+    assert result.stdout.split() == list(ABSORBED), result.stderr
 
 
 def test_no_former_path_hides_a_current_module():
