@@ -24,12 +24,12 @@ START_WAIT_S = 180
 
 def install_oldest(folder: Path) -> None:
     """Install the checkout with the extra `web` into a new environment in the folder."""
-    # The project's settings for uv are those of `make constraints`, which takes the newest.
-    uv, environment = [sys.executable, "-m", "uv", "--no-config"], folder / "environment"
+    uv, environment = [sys.executable, "-m", "uv"], folder / "environment"
     run([*uv, "venv", "--python", sys.executable, environment], folder)
     install = [*uv, "pip", "install", "--python", environment, "--resolution", "lowest-direct"]
     wheels = ["--only-binary=:all:", "--no-binary=gridpact"]
-    run([*install, *wheels, "--editable", f"{ROOT}[web]"], folder)
+    # In the clone, uv reads the project's settings, as it does for a user.
+    run([*install, *wheels, "--editable", ".[web]"], ROOT)
 
 
 def serve_page(folder: Path) -> None:
