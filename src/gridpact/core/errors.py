@@ -98,7 +98,7 @@ EXTRAS = {
     **dict.fromkeys(("clarabel", "piqp", "scipy"), "microgrid"),
     **dict.fromkeys(("facturx", "lxml", "mt940", "pypdf", "segno", "stdnum", "typst"), "community"),
     **dict.fromkeys(("pyasn1", "pyasn1_modules"), "community"),
-    **dict.fromkeys(("iso3166", "qrbill"), "community"),
+    **dict.fromkeys(("anyascii", "iso3166", "qrbill"), "community"),
     "distributed": "cluster",
     "highspy": "agents",
     "hypothesis": "lab",

@@ -19,7 +19,7 @@ from gridpact.community.banking.items import (
     Payment,
     open_items,
 )
-from gridpact.community.banking.mentions import Scanner, split_words
+from gridpact.community.banking.mentions import Scanner, split_names
 from gridpact.community.invoicing.qr_bill import list_qr_references
 from gridpact.community.invoicing.types import Document
 
@@ -319,7 +319,7 @@ class Matcher:
         by_hint = self._index_open_items()
         pool = {*by_hint.get(row.net_cents, [])[:CANDIDATES_MAX]}
         pool.update(reference for member in members for reference in self._by_member[member])
-        for word in split_words(row.text):
+        for word in split_names(row.text):
             if len(namesakes := by_hint.get(word, [])) <= _COMMON_WORD_ITEMS:
                 pool.update(namesakes)
         if is_return := bool(row.reason) and row.cents < 0:  # Its invoice still counts as paid.
@@ -343,12 +343,12 @@ class Matcher:
     def compare(self, row: BankRow, item: OpenItem) -> Similarity:
         """Compare a bank row with an open item by reference, IBAN, amount and member's name."""
         references, members, _ = self.scanner.scan(row)
-        name = split_words(item.member.name)
+        name = split_names(item.member.name)
         return Similarity(
             item.reference in references,
             item.member.id in members,
             item.open_cents == row.net_cents,
-            len(name & split_words(row.text)) / max(1, len(name)),
+            len(name & split_names(row.text)) / max(1, len(name)),
         )
 
     def _misses_its_order(self, payment: Payment) -> bool:
@@ -377,7 +377,7 @@ class Matcher:
             for reference, item in self.items.items():
                 if item.open_cents:
                     self._open_by_hint[item.open_cents].append(reference)
-                    for word in split_words(item.member.name):
+                    for word in split_names(item.member.name):
                         self._open_by_hint[word].append(reference)
         return self._open_by_hint
 

@@ -8,6 +8,8 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
+from anyascii import anyascii
+
 from gridpact.community.banking.batch_groups import BatchGroups
 
 if TYPE_CHECKING:
@@ -223,3 +225,8 @@ def compact(text: str) -> str:
 def split_words(text: str) -> set[str]:
     """Return the words and numbers of a text that have at least three characters."""
     return set(re.findall(r"\w{3,}", text.casefold()))
+
+
+def split_names(text: str) -> set[str]:
+    """Return the words of a text in a spelling in which Müller, MUELLER and Muller are equal."""
+    return {re.sub("(?<=[aou])e", "", word) for word in split_words(anyascii(text))}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import unicodedata
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Literal
@@ -38,6 +39,7 @@ MANDATE_LIFETIME = timedelta(days=3 * 365)
 _NO_MEMBER_IBAN = Message(
     "The member has no IBAN. Add it to the member's details, or settle the amount by hand."
 )
+_ID_LETTERS = "äöüÄÖÜßłŁøØđĐ"
 _OWN_ACCOUNT = Message(
     "The member has the community's own IBAN, so the amount is in no file. Correct the IBAN, or "
     "write the amount off if the member is the community itself."
@@ -74,7 +76,15 @@ def deduct_underway(item: OpenItem, attempts: Iterable[Attempt]) -> OpenItem | N
 
 def make_end_to_end_id(reference: str, suffix: str = "") -> str:
     """Derive an end-to-end id from a payment reference, without the slashes that banks reject."""
-    return (to_latin(reference.replace("/", "-"), 35 - len(suffix)) or "NOTPROVIDED") + suffix
+    # Banks reject a duplicate by its id, so ids keep the spelling of version 0.4, which omitted
+    # all other letters that are more than A to Z with an accent.
+    kept = "".join(
+        part
+        for char in unicodedata.normalize("NFC", reference.replace("/", "-").replace("&", "+"))
+        for part in (char if char in _ID_LETTERS else unicodedata.normalize("NFKD", char))
+        if part.isascii() or char in _ID_LETTERS
+    ).replace("&", " ")
+    return (to_latin(kept, 35 - len(suffix)) or "NOTPROVIDED") + suffix
 
 
 def locate(item: OpenItem) -> str:
@@ -181,7 +191,9 @@ def _check_account(holder: Party, if_missing: Message) -> Iterator[Message]:
             "IBAN {iban} is outside the SEPA area. Settle the amount by an international transfer.",
             iban=holder.iban,
         )
-    if not to_latin(holder.name):
+    # Other scripts have several romanizations, and only the holder knows that of the account.
+    scripts = [unicodedata.name(char, "") for char in holder.name if char.isalpha()]
+    if not to_latin(holder.name) or (scripts and not any("LATIN" in name for name in scripts)):
         yield Message(
             "The name '{name}' has no Latin letters. Enter the account holder in Latin letters.",
             name=holder.name,

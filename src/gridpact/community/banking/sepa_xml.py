@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple
-from unicodedata import normalize
+from unicodedata import category, normalize
 
+from anyascii import anyascii
 from lxml import etree
 from stdnum import bic, iban
 from stdnum.eu import at_02
@@ -22,9 +23,8 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Party
 
 _CREDITOR = re.compile(r"<Cdtr>\s*<Nm>([^<]+)<.*?<CdtrSchmeId>.*?<Othr>\s*<Id>([^<]+)<", re.DOTALL)
-_LETTERS = str.maketrans(
-    {"ä": "ae", "ö": "oe", "ü": "ue", "Ä": "Ae", "Ö": "Oe", "Ü": "Ue", "ß": "ss", "&": "+"}
-    | dict(zip("łŁøØđĐ", "lLoOdD", strict=True))
+_GERMAN_SPELLING = str.maketrans(
+    {"ä": "ae", "ö": "oe", "ü": "ue", "Ä": "Ae", "Ö": "Oe", "Ü": "Ue", "&": "+"}
 )
 
 
@@ -218,8 +218,9 @@ def to_latin(text: str, max_length: int = 70) -> str:
     >>> to_latin("Jörg Groß & Söhne, Łódź")
     'Joerg Gross + Soehne, Lodz'
     """
-    plain = normalize("NFKD", normalize("NFC", text).translate(_LETTERS))
-    plain = "".join(char for char in plain if char.isascii())
+    spelt = normalize("NFKC", normalize("NFC", text).translate(_GERMAN_SPELLING))
+    # A symbol is no part of a name, and would become a word such as ":sunny:".
+    plain = "".join(anyascii(char) for char in spelt if category(char) != "So")
     return " ".join(re.sub(r"[^A-Za-z0-9/\-?:().,'+ ]", " ", plain).split())[:max_length].strip()
 
 

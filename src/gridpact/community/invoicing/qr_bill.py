@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from anyascii import anyascii
+
 from gridpact.community.invoicing.references import make_qr_reference
 from gridpact.core.text.translation import Message
 
@@ -23,7 +25,6 @@ _LANGUAGES = ("de", "fr", "it", "en")
 _CODE_BOX = "237.4 61 162.3 162.3"
 """Position and size of the code in qrbill's drawing."""
 _FORBIDDEN = re.compile(r"[^\x20-\x7e\xa0-\u017f\u0218-\u021b€]")
-_PUNCTUATION = str.maketrans("\u2018\u2019\u201c\u201d\u201e\u2013\u2014", '\'\'"""--')
 _HOUSE_NUMBER = r"\d{1,4}(?: ?[A-Za-z]|bis|ter)?(?:[-/.]\d{1,4}[A-Za-z]?)?"
 
 
@@ -177,7 +178,7 @@ def _fit_text(text: str, length: int) -> str:
     """Return the start of a text on one line, in the characters that a QR-bill may contain."""
 
     def simplify(match: re.Match[str]) -> str:
-        return _FORBIDDEN.sub(".", unicodedata.normalize("NFKD", match[0])[0])
+        return anyascii(match[0]) if unicodedata.category(match[0])[0] in "LMNP" else "."
 
-    text = " ".join(unicodedata.normalize("NFC", text).translate(_PUNCTUATION).split())
+    text = " ".join(unicodedata.normalize("NFC", text).split())
     return _FORBIDDEN.sub(simplify, text)[:length].rstrip()

@@ -228,7 +228,7 @@ def test_close_names_the_setting_that_a_qr_bill_lacks(tmp_path, key, value):
 def test_texts_are_fitted_to_the_characters_and_lengths_of_the_standard(payloads):
     payer = replace(SWISS.buyer, name="L\u2019Ami Nguyễn 東 " + "x" * 70, town="T" * 40)
     page_of(replace(SWISS, buyer=payer, reference="RF18539007547034"))
-    assert (payloads[0][21], payloads[0][25]) == ("L'Ami Nguyen . " + "x" * 55, "T" * 35)
+    assert (payloads[0][21], payloads[0][25]) == ("L'Ami Nguyen Dong " + "x" * 52, "T" * 35)
     streets = "Seestr.5", "Rue du 1er Mars 4", "Via Cantonale 18bis"
     assert list(map(split_street, streets)) == [
         ("Seestr.", "5"),
