@@ -58,7 +58,7 @@ def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
             )
         else:
             text = (
-                f"has {len(own)} entries of the type {LEAVES[name].wire_type.__name__}, such as "
+                f"has entries of the type {LEAVES[name].wire_type.__name__}, such as "
                 f"{own[0]}, which the new ledger cannot honour; move once they have ended"
             )
             yield Problem(where, text)
