@@ -13,8 +13,8 @@ from pathlib import Path
 from unittest.mock import patch
 
 from tests.golden.ledger.test_verdicts import TABLE, WORLDS, fork, pass_barrier, world
-from tests.support import allowance_cases, community_cases
-from tests.support.ledger_harness import OPERATOR, Bench, Signed
+from tests.support import allowance_cases, community_cases, move_cases
+from tests.support.ledger_harness import OPERATOR, VALIDATORS, Bench, Signed
 from tests.unit.ledger import test_seat_keys
 from tests.unit.ledger.grid.test_limit_rules import OPENING_S, GridBench
 from tests.unit.ledger.rules.test_real_elections import Consortium
@@ -23,6 +23,7 @@ from tests.unit.node.written_ledger import WrittenBench
 from gridpact.core.model import Verdict
 from gridpact.ledger.allowances.types import AllowancesPayload, CancelAllowances, TransferAllowances
 from gridpact.ledger.app.application import Application, UndecodableTransaction
+from gridpact.ledger.policy.moves import BeginMove, CancelMove
 from gridpact.ledger.rules.device_limits import Rating, SetRating
 from gridpact.ledger.rules.transactions import Kind
 
@@ -98,6 +99,22 @@ def rotate_seat_key() -> Bench:
     return bench
 
 
+def cancel_move() -> Bench:
+    """Return a chain that has paused for a move, which a validator has then called off."""
+    bench = move_cases.world(engine="embedded")
+    bench.accept(bench.write(OPERATOR, Kind.BEGIN_MOVE, BeginMove(1, [])))
+    cancellation = CancelMove(bench.application.height, "The disk is full.")
+    bench.accept(bench.write(VALIDATORS[0], Kind.CANCEL_MOVE, cancellation))
+    return bench
+
+
+def rename_points() -> Bench:
+    bench = WORLDS["offer_share"]()
+    renaming = move_cases.MOVE_BODIES[Kind.RENAME_POINTS]
+    bench.accept(bench.write(OPERATOR, Kind.RENAME_POINTS, *renaming))
+    return bench
+
+
 @dataclass(frozen=True)
 class World:
     """A prepared chain with the rows of the table that apply to it."""
@@ -165,4 +182,6 @@ LEDGERS = {
     "seat-keys": World(rotate_seat_key),
     "parent": World(WORLDS["propose_community"]),
     "oversight": World(WORLDS["confirm_readings"], has_bare_barrier=True),
+    "cancelled-move": World(cancel_move, has_bare_barrier=True),
+    "renamed-points": World(rename_points),
 }

@@ -20,6 +20,7 @@ from tests.released import (
     names,
     network,
     offices,
+    partners,
     surface,
     write,
 )
@@ -39,6 +40,7 @@ IN_OWN_FOLDER = {
     "trading": offices.record_trading,
     "contracts": offices.record_contracts,
     "consortium": consortium.record,
+    "partners": partners.record,
     "live": live_market.record,
     "meter": meter.record,
     "three-validators": partial(network.record, engine="raft", validators=3),

@@ -38,10 +38,10 @@ MOVE_VALUES = (
 )
 
 
-def world(changes=CHANGES, time_s=0):
+def world(changes=CHANGES, time_s=0, engine="pbft"):
     """Return three validators with one member, which have approved a move as proposal 1."""
     genesis = with_terms(genesis_with(SimulatedKeys(7)), TERMS)
-    bench = Bench(replace(genesis, seats=list(map(seat_of, VALIDATORS))), engine="pbft")
+    bench = Bench(replace(genesis, seats=list(map(seat_of, VALIDATORS))), engine=engine)
     bench.accept(bench.register("ann"), bench.write(OPERATOR, Kind.BARRIER, Barrier(1)))
     first, *others = VALIDATORS
     proposal = bench.write(first, Kind.PROPOSE_MOVE, ProposeMove(changes, 0, time_s + WEEK_S, ""))
