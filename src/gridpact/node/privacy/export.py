@@ -19,7 +19,7 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.goods.books import BOOK_LEAVES
-from gridpact.ledger.kernel import Document, Entry, owner_of
+from gridpact.ledger.kernel import Document, Entry, Privacy, owner_of
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import SALT_BYTES, open_payload
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
@@ -48,6 +48,8 @@ OF_ALLOWANCES = {leaf.name for leaf in (*ALLOWANCE_LEAVES, *BOOK_LEAVES)}
 """Namespaces of allowances and of orders for instruments."""
 OF_SUPPLY = {leaf.name for leaf in SUPPLY_LEAVES}
 """Namespaces of a seller's contracts and invoice counter."""
+_OWN_SECTIONS = {"account", "secret", "ballot", "preference", "bill", "credit", "carbon", "use"}
+"""Namespaces that are exported as a single value or with their lines."""
 UNITS = {
     "_nano": "10^-9 of the currency, + in the participant's favour",
     "_micro_per_kwh": "10^-6 of the currency per kWh; a price_sum is twice the price",
@@ -77,8 +79,11 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 raise InputError([Problem(str(folder), "has no block yet; nothing to export")])
             own = sorted(key for key in entries if "/" in key and owner_of(key) == participant)
             about = transactions_about(store, entries, participant)
+            unlisted = {name for name, leaf in LEAVES.items() if leaf.privacy is Privacy.OWNED}
+            unlisted -= _OWN_SECTIONS
 
             def open_namespaces(*namespaces: str) -> list[dict[str, object]]:
+                unlisted.difference_update(namespaces)
                 keys = (key for key in own if key.partition("/")[0] in namespaces)
                 return [_open_entry(key, entries[key]) for key in keys]
 
@@ -120,6 +125,8 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 ),
                 **({"rating": rating} if (rating := open_namespaces("rating")) else {}),
                 **({"checks": checks} if (checks := open_namespaces(CHECK, NEW_POINTS)) else {}),
+                # This comes after the named sections, and takes the namespaces that they left.
+                **({"other": other} if (other := open_namespaces(*unlisted)) else {}),
                 "annual_totals": {
                     year: {f"{kind.name.lower()}_nano": amount for kind, amount in totals.items()}
                     for year, totals in store.annual_totals(participant).items()

@@ -1,6 +1,7 @@
 """Closing a period archives it, and every reader still gives the same answers."""
 
 import json
+import re
 import shutil
 import sqlite3
 from contextlib import closing
@@ -195,6 +196,14 @@ def test_an_export_is_the_same(folders):
     before, after = (export_participant(folder / LEDGER, "m1") for folder in folders)
     assert len(after["bills"]) > 2
     assert {name for name in before if before[name] != after[name]} == {"height", "record"}
+
+
+def test_an_export_has_each_of_the_members_entries_once(folders):
+    ledger = folders[0] / LEDGER
+    with closing(sqlite3.connect(ledger / "ledger.sqlite")) as database:
+        stored = [key for (key,) in database.execute("SELECT key FROM private_state")]
+    exported = re.findall(r'"key": "([^"]+)", "salt"', json.dumps(export_participant(ledger, "m1")))
+    assert sorted(exported) == sorted(key for key in stored if key.split("/")[1:2] == ["m1"])
 
 
 def test_an_invoice_is_reprinted_and_verified_as_before(folders, folder):
