@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 Forms = Mapping[str, int]
 """Accepted names of a column, each with its conversion factor to internal units."""
+_FLOAT_ERROR = ONE // 10**6
+"""A millionth of an internal unit. Programs write 188 * 0.01 as 1.8800000000000001."""
 
 
 def number_columns(
@@ -100,14 +102,17 @@ class RowReader:
     ) -> int:
         """Parse an integer in internal units; on an error, record it and return `low`."""
         column, factor = self.columns[quantity]
-        if factor == 1:
-            value, rest = whole_number(text), 0
-        else:
-            number = parse_number(text.replace(",", "."), ".")
-            value, rest = (None, 0) if number is None else divmod(number * factor, ONE)
-        if value is not None and not rest and low <= value <= high:
+        value, rest = whole_number(text) if factor == 1 else None, 0
+        if value is None and (number := parse_number(text.replace(",", "."), ".")) is not None:
+            nearest = (number * factor + ONE // 2) // ONE
+            rest = abs(number * factor - nearest * ONE)
+            # An exact integer that `whole_number` rejects is ambiguous, such as 1.000.
+            value = nearest if factor > 1 or rest else None
+        if value is not None and rest < _FLOAT_ERROR and low <= value <= high:
             return value
         span = f"{low / factor:g} to {high / factor:g}" if factor > 1 else f"{low} to {high}"
+        if factor > 1 and rest >= _FLOAT_ERROR:
+            remedy = f"round it to {len(str(factor)) - 1} decimals"
         self.note(line, f"{column} {shown(text)} is not allowed; allowed: {span}; {remedy}")
         return low
 

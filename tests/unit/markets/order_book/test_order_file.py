@@ -177,6 +177,14 @@ def test_prices_in_currency_and_energy_in_kwh(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.parametrize(("column", "step"), [("energy_kwh", 0.01), ("energy_wh", 0.1 * 0.1 * 1e3)])
+def test_the_last_digits_of_a_float_do_not_count(tmp_path: Path, column: str, step: float) -> None:
+    numbers = range(1, 300)
+    rows = "".join(f"b{n:03},ann,7,bid,{100 + n / 1000 - 100},{n * step:.18e}\n" for n in numbers)
+    (book,) = read(tmp_path, f"order_id,participant,slot,side,price,{column}\n{rows}").books
+    assert [order[:2] for order in values(book.bids)] == [(1000 * n, 10 * n) for n in numbers]
+
+
 def test_one_number_in_two_units_is_refused(tmp_path: Path) -> None:
     (told,) = problems(tmp_path, f"{HEADER},price\nb1,ann,7,bid,6,2,0.3\n")
     assert "has price_micro_per_kwh and price; keep only one of these columns" in told
