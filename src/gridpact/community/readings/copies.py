@@ -176,7 +176,9 @@ def _read_tables(
     from gridpact.energy.metering.types import ReadOptions
 
     finder, formats = PointFinder(members), list(load_formats(office.folder).values())
-    options = ReadOptions(office.settings.time_zone, {}, formats, meter_of=finder.identify_column)
+    options = ReadOptions(
+        office.settings.time_zone, {}, formats, finder.identify_column, asks_about_zones=False
+    )
     files = {}
     for path in paths:
         try:

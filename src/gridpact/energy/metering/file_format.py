@@ -14,8 +14,9 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import NUMBER
 from gridpact.energy.metering.detection.time_axis import (
-    UTC_WORDS,
+    choose_time_columns,
     find_stated_label,
+    find_table_zone,
     find_time_columns,
     list_time_columns,
 )
@@ -53,12 +54,13 @@ def add_time_column(table: Table, source: ProfileSource) -> ProfileSource:
     return replace(source, time_column=SUM.join(columns), label=label)
 
 
-def states_utc(table: Table, source: ProfileSource) -> bool:
-    """Test whether the name of a table's time column says that its times are in UTC."""
+def choose_zone(table: Table, source: ProfileSource) -> str:
+    """Return the zone that a table states for its times, or else that of `source`."""
     try:
-        return add_time_column(table, source).time_column in UTC_WORDS
+        columns = choose_time_columns(table, source.time_column)
+        return find_table_zone(table, columns, source.time_zone) or source.time_zone
     except InputError:  # Reading the file reports this.
-        return False
+        return source.time_zone
 
 
 def label_of(labels: pl.Series, zone: tzinfo) -> IntervalLabel:

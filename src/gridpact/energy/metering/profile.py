@@ -75,6 +75,9 @@ class TimeFormat(_Section, frozen=True):
     """Length of an interval, if it should not be inferred from the rows."""
     duration: str = ""
     """The column with each row's interval length, in minutes or as in `PT15M`."""
+    stated_zone: str = ""
+    """The zone that the files state, rightly or not. A file that states another one, and would be
+    read differently in it, raises a question."""
 
 
 class MeterSource(_Section, frozen=True):

@@ -16,13 +16,16 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
-from gridpact.energy.metering.detection.proposal import SENDER, propose
+from gridpact.energy.metering.detection.proposal import SENDER, build_question, propose
+from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.repetition import join_tables, names_its_meters
+from gridpact.energy.metering.detection.roles import OUTGOING
 from gridpact.energy.metering.detection.units import contradicts_stated_unit
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.messages.assembly import read_messages
 from gridpact.energy.metering.messages.files import is_message_file, read_contents
 from gridpact.energy.metering.meter_file import MeterFile
+from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.profile_layout import ProfileLayouts
 from gridpact.energy.metering.series_merger import Part, SeriesMerger
 from gridpact.energy.metering.settings import (
@@ -32,11 +35,13 @@ from gridpact.energy.metering.settings import (
     apply_settings,
     read_policy,
 )
+from gridpact.energy.metering.stated_zone import reconcile_zone
 from gridpact.energy.metering.terms import ROLE_NAMES, UNUSED_REASONS
 from gridpact.energy.metering.types import (
     AmbiguousFormatError,
     FileFormat,
     Flag,
+    Interpretation,
     MeterData,
 )
 from gridpact.energy.tables.calendar import days_between, edges_s, parse_zone, slots_of_days
@@ -153,6 +158,36 @@ def _read_tables(files: Sequence[Path], options: ReadOptions, policy: DataPolicy
 
 
 def _choose_profile(table: Table, options: ReadOptions) -> _Choice:
+    choice = _find_profile(table, options)
+    try:
+        profile = reconcile_zone(table, choice.profile, options, is_proposed=choice.is_proposed)
+    except UndecidedError as question:
+        raise _offer_answers(table, options, question) from None
+    # A community stores a chosen profile, so that it is asked only once.
+    is_answer = profile != choice.profile and options.asks_about_zones and not choice.is_proposed
+    return choice._replace(profile=profile, basis="chosen" if is_answer else choice.basis)
+
+
+def _offer_answers(table: Table, options: ReadOptions, question: UndecidedError) -> InputError:
+    """Return the question with each answer that reads the table, or else the table's faults."""
+    policy = read_policy(options.settings)
+    answers, errors = [], []
+    for description, settings in question.answers.items():
+        choice = _choose_profile(table, replace(options, settings={**options.settings, **settings}))
+        try:
+            data = _assemble([_place(table, choice, options, policy)], options, policy)
+        except InputError as error:
+            errors.append(error)
+            continue
+        import_wh, export_wh = (
+            sum(int(series.energy_wh.sum()) for series in data.series if series.role in roles)
+            for roles in ({Role.IMPORT, Role.LOAD}, OUTGOING)
+        )
+        answers.append(Interpretation(description, import_wh, export_wh, settings))
+    return build_question(table, question, answers) if answers else errors[0]
+
+
+def _find_profile(table: Table, options: ReadOptions) -> _Choice:
     known = recognise(table, options)
     if known is None:
         keys = options.settings.keys() - POLICY_KEYS
@@ -194,7 +229,7 @@ def _share_standard_time(
     zones = {
         tuple(table.table.header): table.choice.profile.time.zone
         for table in proposed.values()
-        if table.choice.profile.time.zone
+        if table.choice.profile.time.zone not in {"", table.choice.profile.time.stated_zone}
     }
     for index, table in proposed.items():
         profile, zone = table.choice.profile, zones.get(tuple(table.table.header))
@@ -247,6 +282,8 @@ def _describe(
     parts = [sender, contents]
     if profile.time.zone.startswith(("+", "-")):
         parts.append(Message("its clock is UTC{offset} all year", offset=profile.time.zone))
+    elif profile.time.zone and profile.time.zone == profile.time.stated_zone:
+        parts.append(Message("times in {zone}, as the file suggests", zone=profile.time.zone))
     unused = [
         Message("{column} ({reason})", column=name, reason=UNUSED_REASONS.get(why, why))
         if why

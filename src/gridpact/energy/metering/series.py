@@ -132,7 +132,9 @@ def _read_with_profiles(
         profiles = [find_profile(name) for name in source.formats]
         if len(profiles) == 1:
             settings["profile"] = source.formats[0]
-        options = ReadOptions(time_zone, settings, profiles, slot_length_s=window.slot_s)
+        options = ReadOptions(
+            time_zone, settings, profiles, slot_length_s=window.slot_s, asks_about_zones=False
+        )
         data = read_with_gaps(source.files, options)
     except InputError as error:
         return _Contents(problems=list(error.problems))

@@ -35,6 +35,7 @@ _CHOICES = {
     "values": ("interval", "total"),
     "label": ("start", "end"),
     "fixed_day": ("true",),
+    "stated_zone": ("use", "ignore"),
     "delimiter": tuple(DELIMITERS),
     "decimal": (".", ","),
     "split": ("refuse", "even"),

@@ -65,6 +65,8 @@ class ReadOptions:
     """The community's own ids, if known. Earlier messages with another id are ignored."""
     parsed: Mapping[Path, Sequence[LoadCurve]] = field(default_factory=dict)
     """The content of messages that the caller has already read."""
+    asks_about_zones: bool = True
+    """Whether a file's own zone raises a question, or just applies if its profile has none."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -18,10 +18,10 @@ from gridpact.energy.metering.detection.vocabulary import NO_VALUE
 from gridpact.energy.prices.columns import choose_decimal_mark, choose_prices, choose_unit
 from gridpact.energy.series.columns import read_columns
 from gridpact.energy.series.times import TimeOptions, read_row_times
-from gridpact.energy.series.zones import MARKET_ZONE
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.fixed_point import parse_number
 from gridpact.energy.tables.problems import unreadable_file
+from gridpact.energy.tables.zones import MARKET_ZONE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

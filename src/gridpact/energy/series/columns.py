@@ -21,7 +21,7 @@ from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.table import missing_columns
 from gridpact.energy.tables.timestamps import (
     looks_like_a_time,
-    looks_like_seconds,
+    looks_like_numeric_time,
     looks_like_serial_dates,
 )
 
@@ -31,11 +31,6 @@ if TYPE_CHECKING:
 
 OPEN_METEO = re.compile("(?i)utc.offset.seconds")
 """The mark of Open-Meteo above a table."""
-_OFFSETS = {"WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "EET": 2, "EEST": 3}
-_ZONE_LABELS = {f" ({name})": f"+{hours:02}:00" for name, hours in _OFFSETS.items()}
-"""The labels that ENTSO-E's new platform adds to the times around a clock change."""
-_COMPACT = r"^((?:19|20)\d\d)(0[1-9]|1[0-2])([0-3]\d):?([01]\d|2[0-3]):?([0-5]\d)?$"
-"""DWD's 2025011513 and 202501151310, and PVGIS's 20250115:1310."""
 _JSON_TABLES = ("data", "records", "hourly", "tmy_hourly", "minutely_15", "daily")
 _FAULTS_SHOWN = 5
 _COLUMNS_READ = 20
@@ -114,7 +109,7 @@ class Columns:
 
     def list_times(self) -> list[str]:
         """Return the names of the columns with dates or timestamps."""
-        names = self.select(lambda cell: looks_like_seconds(cell) or looks_like_a_time(cell))
+        names = self.select(lambda cell: looks_like_numeric_time(cell) or looks_like_a_time(cell))
         first = next(iter(self.cells))
         if not names and looks_like_serial_dates(filter(None, self.cells[first][:HEAD_ROWS])):
             return [first]
@@ -154,7 +149,7 @@ def read_columns(path: Path, delimiter: str | None = None, known: Sequence[str] 
     names, units, title = table.header, table.units, "\n".join(filter(None, table.preamble))
     if OPEN_METEO.search(title):  # Daily values follow the hourly ones under a second header.
         frame = frame.filter(frame["0"].eq_missing(names[0]).cum_sum() == 0)
-    if looks_like_seconds(names[0]):
+    if looks_like_numeric_time(names[0]):
         message = "has no header; add a first line that names the columns, such as start,end,price"
         raise InputError([Problem(table.name, message)])
     filled = max((n for n, cell in enumerate(table.preamble, start=1) if cell), default=0)
@@ -181,16 +176,9 @@ def read_columns(path: Path, delimiter: str | None = None, known: Sequence[str] 
 
 
 def _clean(column: pl.Series) -> list[str]:
-    """Return a column's cells, with the publishers' own notations of times in a common one."""
+    """Return a column's cells, with plain spaces and minus signs."""
     cells = column.fill_null("").str.replace_all(r"\s+", " ").str.strip_chars()
-    cells = cells.str.replace_many(_ZONE_LABELS | {"\u2212": "-"})
-    # A few Unix times after 2030 match too, but never most of a column.
-    if 2 * cells.str.contains(_COMPACT).sum() > len(cells):
-        cells = cells.str.replace(_COMPACT, "${1}-${2}-${3} ${4}:${5}").str.replace(":$", ":00")
-    # In 13:00-14:00 the second time is an end, since a zone has at most two offsets.
-    if cells.head(HEAD_ROWS).str.extract(r":\d\d[-\u2013](\d\d?:\d\d)$").n_unique() > 3:
-        cells = cells.str.replace(r"[-\u2013]\d\d?:\d\d$", "")
-    return cells.to_list()
+    return cells.str.replace_all("\u2212", "-").to_list()
 
 
 def _read_json(name: str, text: str) -> Columns:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from datetime import UTC
+from datetime import UTC, datetime, timedelta, timezone
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,7 +13,7 @@ import polars as pl
 
 from gridpact.core.errors import shown
 from gridpact.core.model import IntervalLabel
-from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.clock_changes import resolve_marks
 from gridpact.energy.metering.detection import time_axis
 from gridpact.energy.metering.layout import TimeRules
@@ -21,11 +21,12 @@ from gridpact.energy.metering.profile_times import read_numbered
 from gridpact.energy.metering.rows import Rows
 from gridpact.energy.metering.series_names import SUM
 from gridpact.energy.series.columns import OPEN_METEO
-from gridpact.energy.series.zones import find_stated_zone
 from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.frame_table import FrameTable
+from gridpact.energy.tables.time_notations import PVGIS_TIME
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
+from gridpact.energy.tables.zones import find_stated_zone, list_shifts_s
 
 if TYPE_CHECKING:
     from datetime import tzinfo
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.series.columns import Columns
 
-_END = re.compile(r"(?i)(?<![a-z])(?:end|ende|ending|endtime|bis|to|until)(?![a-z])")
+_SUN = re.compile(r"(?i)(?:sun|moon)[ _]?(?:rise|set)|(?:auf|unter)gang")
 _SPAN = r"[\d)Z]\s[-\u2013]\s(\d+[-./]\d+[-./]\d+.*)"
 """The second of two full timestamps, as ENTSO-E writes a market time unit (MTU)."""
 
@@ -75,7 +76,7 @@ def read_row_times(columns: Columns, value_column: str, options: TimeOptions) ->
         numbered = time_axis.find_interval_numbers(table, rows, names)
         names += numbered[:1] if numbered else time_axis.find_hours(table, rows, names[0])
     labels = rows.labels(names[:1] if numbered else names)
-    is_end = not numbered and not options.column and _END.search(names[-1])
+    is_end = not numbered and not options.column and names[-1] in time_axis.END_WORDS
     label = options.label or (IntervalLabel.END if is_end else IntervalLabel.START)
     month_first = False if re.match(r"MTU\b", names[0]) else options.month_first
     if month_first is None and (month_first := timestamps.month_first(labels.texts)) is None:
@@ -110,15 +111,16 @@ def _choose_columns(
     """Return the columns that make up a row's time, and the column of ends if there is one."""
     if wanted:
         return tuple(map(columns.find, wanted.split(SUM))), ""
-    names = columns.list_times()
+    names = [name for name in columns.list_times() if not _SUN.search(name)]
     if not names:
         raise columns.reject("has no column of times; add one, such as 2025-06-01T12:00+02:00")
-    ends = [name for name in names if _END.search(name)]
+    ends = [name for name in names if name in time_axis.END_WORDS]
     starts = [name for name in names if name not in ends]
     end = ends[0] if starts and ends else ""
-    if starts and starts[0] in columns.select(timestamps.looks_like_seconds):
+    if starts and starts[0] in columns.select(timestamps.looks_like_numeric_time):
         return (starts[0],), end
-    clocks = sorted(columns.select(time_axis.is_clock), key=lambda name: bool(_END.search(name)))
+    clocks = [name for name in columns.select(time_axis.is_clock) if not _SUN.search(name)]
+    clocks.sort(key=lambda name: name in time_axis.END_WORDS)
     candidates = frame[list(dict.fromkeys([*(starts or ends), *clocks]))]
     return time_axis.find_time_columns(FrameTable(Path(columns.file), candidates)), end
 
@@ -130,17 +132,11 @@ def _choose_zone(
     options: TimeOptions,
     month_first: bool,
 ) -> tzinfo:
-    def differ(*zones: str) -> bool:
-        clocks = [
-            Clock(parse_zone(z), IntervalLabel.END, 0, month_first=month_first) for z in zones
-        ]
-        first_s, second_s = (clock.guesses(clock.times(texts)) for clock in clocks)
-        return not np.array_equal(first_s, second_s)
-
-    if not differ("UTC", "+01:00"):  # Every time has an offset of its own.
+    if not any(list_shifts_s(texts, "UTC", "+01:00", month_first)):  # Each time has its offset.
         return parse_zone(options.zone or "UTC")
-    stated = find_stated_zone(columns, names)
-    name = stated or options.zone or options.default_zone
+    title = _state_open_meteo_offset(columns) if OPEN_METEO.search(columns.title) else columns.title
+    stated = find_stated_zone(names, columns.units, columns.cells, title)
+    name = stated or options.zone or ("UTC" if PVGIS_TIME.match(texts[0]) else options.default_zone)
     if not name:
         raise columns.reject(
             'has times without a UTC offset; add their time_zone, such as "Europe/Berlin" or "UTC"'
@@ -151,7 +147,7 @@ def _choose_zone(
         raise columns.reject(str(error)) from error
     # People also write UTC+1 for a local time with summer time, so either side may be right.
     is_vague = stated.startswith(("+", "-")) and not OPEN_METEO.search(columns.title)
-    if is_vague and options.zone and differ(stated, options.zone):
+    if is_vague and options.zone and any(list_shifts_s(texts, stated, options.zone, month_first)):
         raise columns.reject(
             f'states the offset {stated}, but time_zone is "{options.zone}"; remove the wrong one'
         )
@@ -159,6 +155,16 @@ def _choose_zone(
         reason = "as the file states" if stated else "unless you set time_zone"
         columns.choices.append(f"the times in {shown(names[-1])} are in {zone}, {reason}")
     return zone
+
+
+def _state_open_meteo_offset(columns: Columns) -> str:
+    """Return a title with the offset, which Open-Meteo keeps all year whatever zone it names."""
+    # The offset follows its key in JSON, and precedes the zone's name in CSV.
+    pattern = r"(?m)(?<=_seconds\n)-?\d+$|^-?\d+(?=(?:[.,]0)?\n(?:\w+/|[A-Z]{3}$))"
+    offset = re.search(pattern, columns.title)
+    if offset is None or int(offset[0]) % 900 or abs(int(offset[0])) >= SECONDS_PER_DAY:
+        raise columns.reject("has no valid utc_offset_seconds; download the file again")
+    return f"time zone: {timezone(timedelta(seconds=int(offset[0])))}"
 
 
 def _place_rows(
@@ -201,5 +207,10 @@ def _read_ends(
         if NOT_A_TIME < marks[row] < 0:
             length_s = lengths_s[row] if 0 < lengths_s[row] <= SECONDS_PER_HOUR else 0
             instants, _ = clock.candidates(marks[row], length_s)
+        # SMARD dates the end of the last interval before the spring clock change a day too early.
+        if 0 < lengths_s[row] + SECONDS_PER_DAY <= SECONDS_PER_HOUR:
+            end_s = starts_s[row] + lengths_s[row] + SECONDS_PER_DAY
+            before, after = (datetime.fromtimestamp(s, rules.zone) for s in (end_s - 1, end_s))
+            instants = [end_s] if before.utcoffset() != after.utcoffset() else []
         ends_s[row] = min((s for s in instants if s > starts_s[row]), default=starts_s[row])
     return ends_s

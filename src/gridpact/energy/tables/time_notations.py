@@ -28,7 +28,10 @@ TIME_OF_DAY = r"(?P<hour>\d\d?)[:.](?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]0{
 _CLOCK_START = r"(?:T|,? +)[0-9][0-9]?[:.][0-9][0-9]"
 _SPAN_END = "[ \u00a0](?:[-\u2013]|to|bis)[ \u00a0].*"
 """The second half of a label that gives both ends of its interval."""
-_RANGE_OR_OFFSET = re.compile(r",? +(\d\d?):(\d\d)(?::00)? ?-(\d\d):(\d\d)", re.ASCII)
+RANGE_END = r" ?[-\u2013](\d\d?):(\d\d)"
+_RANGE_OR_OFFSET = re.compile(rf"(?:T|,? +)(\d\d?):(\d\d)(?::00)?{RANGE_END}", re.ASCII)
+_ZONE_HOURS = {"WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "EET": 2, "EEST": 3}
+"""The offsets of the labels that ENTSO-E adds to the times around a clock change."""
 _WEEKDAY = (
     "(?i:(?:mon|tues|wednes|thurs|fri|satur|sun)day|mon|tue|wed|thu|fri|sat|sun"
     "|(?:mon|diens|donners|frei|sams|sonn)tag|mittwoch|mo|di|mi|do|fr|sa|so"
@@ -44,12 +47,17 @@ TIMESTAMP = re.compile(
     r"(?P<last>\d{4}|\d\d)"
     rf"|(?P<name>(?i:{'|'.join(_MONTHS)}))[a-z]*\.? (?P<name_day>\d\d?),? (?P<name_year>\d{{4}}))"
     rf"(?:(?:T|,? +){TIME_OF_DAY}(?: ?(?P<meridiem>[AaPp])\.?[Mm]\.?)?)?"
-    r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d))?"
+    r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d)"
+    r"| \((?P<zone>[WCE]ES?T)\))?"
     rf"(?:{_SPAN_END})?",
     re.ASCII,
 )
-UNIX_TIME = r"^[1-3][0-9]{9}(?:000)?$"
-"""Seconds or milliseconds since 1970."""
+UNIX_TIME = r"^[1-3][0-9]{9}(?:000){0,3}(?:[.,]0+)?$"
+"""Whole seconds since 1970, in any unit down to nanoseconds, as an integer or a float."""
+COMPACT_TIME = r"^((?:19|20)\d\d)(0[1-9]|1[0-2])([0-2]\d|3[01]):?([01]\d|2[0-4]):?([0-5]\d)?$"
+"""DWD's 2025011513 and 202501151310, and PVGIS's 20250115:1310."""
+PVGIS_TIME = re.compile(r"(?:19|20)\d{6}:\d{4}$")
+"""PVGIS does not state that these times are in UTC."""
 SERIAL_DATE = r"^[3-6][0-9]{4}(?:[.,][0-9]{1,20})?$"
 """A spreadsheet's serial date between 1982 and 2091."""
 _SERIAL_OF_1970 = 25_569
@@ -69,6 +77,12 @@ def parse_serial_dates(texts: pl.Series) -> IntArray:
     seconds = (days - _SERIAL_OF_1970) * SECONDS_PER_DAY
     rounded = np.rint(seconds / 60).astype(np.int64) * 60
     return np.where(np.abs(seconds - rounded) <= _SERIAL_TOLERANCE_S, rounded, NOT_A_TIME)
+
+
+def is_compact(labels: pl.Series) -> bool:
+    """Test whether a column has compact times. Some Unix times after 2030 match, but never most."""
+    sample = labels.head(100)
+    return 2 * sample.str.contains(COMPACT_TIME).sum() > (sample != "").sum()
 
 
 def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
@@ -100,7 +114,7 @@ def _drop_range_ends(clocks: pl.Series) -> pl.Series:
         # An offset moves once when the clocks change: 01:00-04:00, then 02:00-05:00.
         count_min = 2 if length_s <= SECONDS_PER_HOUR else 3
         if count >= count_min and 2 * count > lengths_s.total():
-            return clocks.str.replace(r" ?-\d\d:\d\d$", "")
+            return clocks.str.replace(f"{RANGE_END}$", "")
     return clocks
 
 
@@ -126,6 +140,9 @@ class LabelParser:
         """
         import polars as pl
 
+        if is_compact(labels):
+            labels = labels.str.replace(COMPACT_TIME, "${1}-${2}-${3} ${4}:${5}")
+            labels = labels.str.replace(":$", ":00")
         dates, rests = split_labels(labels)
         wall_s, date_offsets_s = self._parse_parts(dates, "")
         clock_s, offsets_s = self._parse_parts(_drop_range_ends(rests), _ANY_DATE)
@@ -155,6 +172,8 @@ class LabelParser:
         wall_s = self._wall_s(match) if match else None
         if match is None or wall_s is None:
             return NOT_A_TIME, NO_OFFSET
+        if match["zone"]:
+            return wall_s, _ZONE_HOURS[match["zone"]] * SECONDS_PER_HOUR
         if not match["offset_sign"]:
             return wall_s, 0 if match["utc"] else NO_OFFSET
         hours, minutes = int(match["hours"]), int(match["minutes"])

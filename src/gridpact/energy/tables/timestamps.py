@@ -19,7 +19,9 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables import time_notations
 from gridpact.energy.tables.dictionary_text import split_distinct
 from gridpact.energy.tables.time_notations import (
+    COMPACT_TIME,
     NO_OFFSET,
+    RANGE_END,
     SERIAL_DATE,
     TIME_OF_DAY,
     TIMESTAMP,
@@ -44,16 +46,17 @@ _FIRST_MARK = NOT_A_TIME + 1
 clock change; later ones count upwards."""
 _OF_DAY = re.compile(rf"(?:1899-12-3[01] )?{TIME_OF_DAY}(?: ?[AaPp]\.?[Mm]\.?)?", re.ASCII)
 """A time of day. Workbooks attach it to the day before their epoch."""
+_ANY_TIME = re.compile(rf"{TIMESTAMP.pattern}(?:{RANGE_END})?|(?=\d+:){COMPACT_TIME}", re.ASCII)
 
 
 def looks_like_a_time(text: str) -> bool:
     """Whether a cell holds a date, with or without a time of day."""
-    return TIMESTAMP.fullmatch(text.strip()) is not None
+    return _ANY_TIME.fullmatch(text.strip()) is not None
 
 
-def looks_like_seconds(text: str) -> bool:
-    """Whether a cell may hold Unix seconds. Meter numbers can look the same."""
-    return re.fullmatch(UNIX_TIME, text.strip()) is not None
+def looks_like_numeric_time(text: str) -> bool:
+    """Whether a cell may hold Unix seconds or a compact time. Meter numbers can look the same."""
+    return re.fullmatch(f"{UNIX_TIME}|{COMPACT_TIME}", text.strip()) is not None
 
 
 def looks_like_a_clock(text: str) -> bool:

@@ -21,7 +21,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.catalogue import find_profile
-from gridpact.energy.metering.file_format import UNITS, states_utc
+from gridpact.energy.metering.file_format import UNITS, choose_zone
 from gridpact.energy.metering.folders import files_in
 from gridpact.energy.metering.series import list_known_columns
 from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
@@ -317,15 +317,13 @@ def _with_values(table: TableReader, source: ProfileSource, file: Table) -> Prof
 def _with_stated_zone(
     table: TableReader, source: ProfileSource, files: list[Table]
 ) -> ProfileSource:
-    """Use UTC instead of the scenario's zone, if the files' time columns are named after it."""
-    in_utc = [file for file in files if states_utc(file, source)]
-    if 0 < len(in_utc) < len(files):
-        table.problem(
-            "time_zone",
-            f"is missing, and only some files, such as {in_utc[0].name}, have a time column in "
-            "UTC; give the zone of all times without an offset",
-        )
-    return replace(source, time_zone="UTC") if in_utc else source
+    """Use the zone that the files state instead of the scenario's."""
+    zones = {choose_zone(file, source): file.name for file in files}
+    if len(zones) > 1:
+        examples = " and ".join(f"{name} is in {zone}" for zone, name in zones.items())
+        message = f"is missing, and {examples}; give the zone of all times without an offset"
+        table.problem("time_zone", message)
+    return replace(source, time_zone=next(iter(zones)))
 
 
 def _read_data_policy(table: TableReader) -> DataPolicy:

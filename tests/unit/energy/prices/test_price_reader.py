@@ -4,7 +4,7 @@ The files are written here in the layout of each source; their prices are invent
 """
 
 import json
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -219,6 +219,17 @@ def test_intervals_may_be_numbers_or_ranges_beside_a_date(tmp_path, day, form):
         for number, (s, e, c) in enumerate(DAYS[day], start=1)
     )
     assert read(tmp_path, "Day;Hour;Price" + "".join(lines), time_zone="Europe/Berlin") == DAYS[day]
+
+
+@pytest.mark.parametrize("day", DAYS)
+def test_smard_has_every_price_on_the_days_of_clock_changes(tmp_path, day):
+    text = "Datum von;Datum bis;Preis [€/MWh]"
+    for start_s, end_s, cents in DAYS[day]:
+        end = local(start_s) + timedelta(seconds=end_s - start_s)  # on the wall clock
+        if local(end_s).dst() > local(start_s).dst():
+            end -= timedelta(days=1)
+        text += f"\n{local(start_s):%d.%m.%Y %H:%M};{end:%d.%m.%Y %H:%M};{cents / 100}"
+    assert read(tmp_path, text, time_zone="Europe/Berlin") == DAYS[day]
 
 
 def test_the_unit_of_the_file_shows_that_three_digits_are_decimals(tmp_path):

@@ -78,3 +78,10 @@ def test_a_missing_value_divides_the_series(tmp_path):
     assert (before.end_s, after.start_s) == (START_S + 10 * 3600, START_S + 11 * 3600)
     assert [value_mc / 1000 for value_mc in after.series_mc] == VALUES[11:]
     assert "air.txt:12" in before.notes.explain_gap(before.end_s)
+
+
+@pytest.mark.parametrize("sunrise", ["2024-03-{0}T06:{0}", "06:{0}"])
+def test_daily_means_are_not_dated_by_the_sunrise(tmp_path, sunrise):
+    rows = (f"\n2024-03-{day},4.5,{sunrise.format(day)}" for day in (29, 30, 31))
+    weather = read(tmp_path, f"{PLACE}time,temperature_2m_mean,sunrise (iso8601)" + "".join(rows))
+    assert (weather.start_s, weather.step_s) == (START_S - 26 * 3600, 86_400)

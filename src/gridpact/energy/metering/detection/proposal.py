@@ -66,16 +66,21 @@ def propose(table: Table, options: ReadOptions) -> FormatProfile:
             for description, settings in question.answers.items()
             if (totals_wh := _estimate_totals(table, options, settings)) is not None
         ]
-        lines = [f"{question}; choose an interpretation:"]
-        lines += [f"{n}. {_describe(choice)}" for n, choice in enumerate(interpretations, start=1)]
         if not interpretations:
             message = Message(
                 "{question}, and no interpretation is plausible", question=question.args[0]
             )
             raise reject(table, message) from None
-        raise AmbiguousFormatError(
-            Problem(table.name, "\n  ".join(lines)), interpretations
-        ) from None
+        raise build_question(table, question, interpretations) from None
+
+
+def build_question(
+    table: Table, question: UndecidedError, interpretations: Sequence[Interpretation]
+) -> AmbiguousFormatError:
+    """Return the error that lists a table's interpretations with their options."""
+    lines = [f"{question}; choose an interpretation:"]
+    lines += [f"{n}. {_describe(choice)}" for n, choice in enumerate(interpretations, start=1)]
+    return AmbiguousFormatError(Problem(table.name, "\n  ".join(lines)), interpretations)
 
 
 def _describe(interpretation: Interpretation) -> str:

@@ -23,6 +23,8 @@ from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.table import missing_columns
+from gridpact.energy.tables.time_notations import PVGIS_TIME, is_compact
+from gridpact.energy.tables.zones import ZONE_KEY, find_stated_zone, may_be_local
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -33,9 +35,12 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 Label = Literal["start", "end"]
-_START = Words(r"\b(?:from|start\w*|begin\w*|von|ab|van|fra|från|d[eé]but|desde|inicio|inizio)\b")
-_END = Words(r"\b(?:to|until|end(?:e|ing|datum|zeit|time|uhrzeit)?|bis|tot|till?|fine?|hasta)\b")
-UTC_WORDS = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
+_START = Words(
+    r"\b(?:from|start\w*|begin\w*|von|ab|seit|van|fra|från|d[eé]but|desde|inicio|inizio)\b"
+)
+END_WORDS = Words(
+    r"\b(?:to|until|end(?:e|ing|datum|zeit|time|uhrzeit)?|bis|tot|till?|fine?|hasta)\b"
+)
 _MIDNIGHT = re.compile(
     r"(?:(?<![\d:+-])0?0:00(?::00(?:\.0+)?)?|\b12:00(?::00)? ?AM)"
     r"(?: ?(?P<zone>Z|UTC|[+-]\d\d:?\d\d))?$"
@@ -45,7 +50,7 @@ _RANGE = re.compile(
     r"(?!.*\dT).*:\d\d(?i: ?[ap]m)?(?:\s(?:[-\u2013]|to|bis)\s|[-\u2013]\d\d:\d\d$)"
 )
 """A time range. After a date with `T`, such an ending is a UTC offset."""
-OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
+OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC|\([WCE]ES?T\))|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
 """Interval length in seconds, by the highest interval number in a day of 24 or 25 hours."""
 
@@ -63,6 +68,8 @@ class TimeAxis:
     dates: Literal["day_first", "month_first"] | None
     zone: str
     """Time zone of the file, or "" if it is the user's."""
+    stated_zone: str
+    """The zone that the file states, unless that may be the user's."""
     interval_s: int
     labels: Sequence[str]
     """The distinct timestamps as text."""
@@ -120,7 +127,7 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
         return (dates[0], *clocks[:1])
     for name in table.header:
         cells = sample_cells(table, name)
-        is_unix = len(set(cells)) > 1 and all(map(timestamps.looks_like_seconds, cells))
+        is_unix = len(set(cells)) > 1 and all(map(timestamps.looks_like_numeric_time, cells))
         if is_unix or timestamps.looks_like_serial_dates(cells):
             return (name,)
     if not table.sample:
@@ -167,7 +174,7 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     """
     import polars as pl
 
-    columns = _chosen_columns(table, settings) or find_time_columns(table)
+    columns = choose_time_columns(table, settings.get("time_column", ""))
     # The reader reports malformed rows when it applies the profile.
     data = load_rows(table, table.header, columns[0], ProblemLog(table.name))
     numbered = find_interval_numbers(table, data, columns)
@@ -176,7 +183,8 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     stamps = data.labels(columns[:1] if numbered else columns)
     labels, codes = stamps.texts, stamps.codes.astype(np.int64)
     dates = _choose_date_order(labels, settings)
-    zone = settings.get("time_zone", "UTC" if columns[-1] in UTC_WORDS else "")
+    stated = find_table_zone(table, columns, user_zone)
+    zone = settings.get("time_zone", stated)
     if not zone and (numbered or columns[1:]):
         _check_zone_of_dates(data.text(columns[0]).texts, user_zone)
     if numbered:
@@ -184,7 +192,8 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     clock = timestamps.Clock(
         parse_zone(zone or user_zone), IntervalLabel.END, 3600, month_first=dates == "month_first"
     )
-    times_s = clock.guesses(clock.times(pl.Series(labels, dtype=pl.String)))
+    texts = pl.Series(labels, dtype=pl.String)
+    times_s = clock.guesses(clock.times(texts))
     if numbered:
         name, interval_s = numbered
         column = data.text(name)
@@ -193,7 +202,7 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
         columns = (columns[0], name)
     instants_s = np.unique(times_s[times_s >= 0])
     rows = np.where(times_s >= 0, np.searchsorted(instants_s, times_s), -1)[codes]
-    is_unix = any(map(timestamps.looks_like_seconds, labels[:3]))
+    is_unix = any(map(timestamps.looks_like_numeric_time, labels[:3])) and not is_compact(texts)
     others = list_time_columns(table)
     interval_s = _find_interval(table, instants_s, labels, len(rows))
     for other in others:
@@ -205,11 +214,29 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
         kind="numbered" if numbered else "unix" if is_unix else "timestamp",
         dates=dates,
         zone=zone,
+        stated_zone=stated,
         interval_s=interval_s,
         labels=labels,
         instants_s=instants_s,
         rows=rows,
     )
+
+
+def find_table_zone(table: Table, columns: Sequence[str], local_zone: str = "") -> str:
+    """Return the valid zone that a table states for its times, unless it may mean `local_zone`."""
+    # All rows count, since a column of zones may begin with GMT and go on with BST.
+    cells = {
+        name: load_rows(table, [name], columns[0], ProblemLog(table.name)).text(name).texts
+        for name in filter(ZONE_KEY.search, table.header)
+    }
+    zone = find_stated_zone(columns, table.units, cells, "\n".join(filter(None, table.preamble)))
+    if not zone:
+        return "UTC" if any(map(PVGIS_TIME.match, sample_cells(table, columns[0]))) else ""
+    try:
+        parse_zone(zone)
+    except ValueError:
+        return ""
+    return "" if local_zone and may_be_local(zone, local_zone) else zone
 
 
 def _check_zone_of_dates(dates: Sequence[str], user_zone: str) -> None:
@@ -231,12 +258,12 @@ def _check_zone_of_dates(dates: Sequence[str], user_zone: str) -> None:
     raise UndecidedError(question, answers)
 
 
-def _chosen_columns(table: Table, settings: Mapping[str, str]) -> tuple[str, ...]:
-    text = settings.get("time_column", "")
+def choose_time_columns(table: Table, text: str) -> tuple[str, ...]:
+    """Return the columns that the setting `time_column` names, or else the detected ones."""
     names = [text] if table.column_index(text) >= 0 else list(filter(None, text.split(SUM)))
     for message in missing_columns(table, names).values():
         raise reject(table, message)
-    return tuple(table.header[table.column_index(name)] for name in names)
+    return tuple(table.header[table.column_index(n)] for n in names) or find_time_columns(table)
 
 
 def _has_time_of_day(table: Table, column: str) -> bool:
@@ -365,15 +392,23 @@ def choose_time_format(
             {Message("start times"): {"label": "start"}, Message("end times"): {"label": "end"}},
         )
     fixed_day = "fixed_day" in settings
-    return TimeFormat(axis.columns, axis.kind, label, axis.zone, axis.dates, fixed_day)
+    return TimeFormat(
+        axis.columns,
+        axis.kind,
+        label,
+        axis.zone,
+        axis.dates,
+        fixed_day,
+        stated_zone=axis.stated_zone,
+    )
 
 
 def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
     """Return whether times are interval starts or ends, if a column name or time range shows it."""
     name = " ".join(columns)
-    if (name in _START) != (name in _END):
+    if (name in _START) != (name in END_WORDS):
         return "start" if name in _START else "end"
-    if any(map(_RANGE.match, sample_cells(table, columns[-1]))):
+    if any(_RANGE.match(c) or PVGIS_TIME.match(c) for c in sample_cells(table, columns[-1])):
         return "start"
     return None
 

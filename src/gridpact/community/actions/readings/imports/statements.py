@@ -120,6 +120,7 @@ def _has_meter_format(office: Office, path: Path) -> bool:
     """Tell whether a table has a bundled or confirmed format of meter files."""
     with suppress(InputError):
         profiles = list(load_formats(office.folder).values())
-        data = read_with_gaps([path], ReadOptions(office.settings.time_zone, {}, profiles))
+        options = ReadOptions(office.settings.time_zone, {}, profiles, asks_about_zones=False)
+        data = read_with_gaps([path], options)
         return any(item.basis in {"bundled", "confirmed"} for item in data.formats)
     return False
