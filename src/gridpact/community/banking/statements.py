@@ -31,6 +31,7 @@ _ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueErro
 def read_statements(
     path: Path,
     mappings: Mapping[str, str] | None = None,
+    is_replay: bool = False,
     /,
     *,
     currency: str = "EUR",
@@ -41,6 +42,7 @@ def read_statements(
 
     Args:
         mappings: the remembered columns of tables, by the key of their layout.
+        is_replay: whether to repeat an earlier reading, as in `ReadOptions`.
         currency: the community's currency; a statement in another one is rejected.
         own_iban: the community's account; a statement of another one is rejected.
         answers: `direction`, `debit_mark`, `date_order`, `decimal_mark`, `fees`, `account`,
@@ -63,6 +65,7 @@ def read_statements(
             own_iban=own_iban,
             use_defaults=False,
             mappings=mappings or {},
+            is_replay=is_replay,
             **answers,
         ),
     )

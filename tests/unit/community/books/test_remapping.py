@@ -3,6 +3,9 @@
 Ben owes 215.47 on invoice 2025-0006, and today is 1 February 2025.
 """
 
+from unittest.mock import patch
+
+import pytest
 from tests.unit.community.books.test_inbox_statements import list_new_entries, process
 
 HEADER = "Zqa;Zqb;Zqc (EUR);Zqd (EUR)\n"
@@ -64,3 +67,16 @@ def test_the_question_lists_every_column_with_a_value(community, tmp_path):
     lines = community.call("bank import", path).err.splitlines()
     for parts in (("3", "Zqc", "2,00"), ("4", "Zqd", "215,47")):
         assert any(all(part in line for part in parts) for line in lines)
+
+
+@pytest.mark.parametrize("stored", [(), ("--column", "4=amount")])
+def test_balances_that_an_earlier_release_booked_are_taken_back(community, stored):
+    rows = "15.01.2025;Spende 1;12;1012,37\n15.01.2025;Spende 2;12;1024,37\n"
+    checks = dict.fromkeys(("is_amount_a_balance", "is_amount_uncertain"), lambda *_: False)
+    with patch.multiple("gridpact.community.banking.readers.columns", **checks):
+        book(community, rows, *stored, "--direction", "in")
+    path = community.folder.parent / "table.csv"
+    assert "--column" in community.call("bank import", path, "--direction", "in").err
+    assert [cents for cents, _ in list_valid_entries(community)] == [101237, 102437]
+    book(community, rows, "--column", "3=amount", "--column", "4=balance")
+    assert [cents for cents, _ in list_valid_entries(community)] == [1200, 1200]

@@ -296,8 +296,11 @@ def _read_file(
     currency, sender = office.settings.currency, office.settings.sender
     direction = direction or answers.get("direction")
     answers = {**answers, "qr_iban": sender.qr_iban, "direction": direction}
+    is_replay = mappings is not None
     mappings = {**read_mappings(office.folder), **(mappings or {})}
-    return read_statements(path, mappings, currency=currency, own_iban=sender.iban, **answers)
+    return read_statements(
+        path, mappings, is_replay, currency=currency, own_iban=sender.iban, **answers
+    )
 
 
 def _read_files(

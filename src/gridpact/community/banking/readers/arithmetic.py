@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import permutations
+from itertools import pairwise, permutations
 from typing import NamedTuple
 
 Cents = Sequence[int | None]
@@ -60,6 +60,22 @@ def find_reading(
             return None if _contradicts(readings[0], names) else readings[0]
     stated = {item.amounts: item for item in reversed(readings) if _is_stated(item, money, names)}
     return stated.popitem()[1] if len(stated) == 1 else None
+
+
+def follows_amounts(balances: Cents, columns: Sequence[Cents]) -> bool:
+    """Tell whether at least half of a column's changes are amounts in others, with any sign."""
+    amounts = [{abs(cents) for cents in row if cents} for row in zip(*columns, strict=True)]
+    for step in (1, -1) if columns else ():
+        explained = [
+            abs(after - before) in row
+            for (before, after), row in zip(
+                pairwise(balances[::step]), amounts[::step][1:], strict=True
+            )
+            if before is not None and after is not None
+        ]
+        if 2 * sum(explained) >= len(explained) > 0:
+            return True
+    return False
 
 
 def _list_readings(money: Mapping[int, Cents]) -> Iterator[Reading]:

@@ -9,7 +9,12 @@ from hashlib import sha256
 
 from gridpact.community.banking.readers.amounts import currencies_of, parse_amount
 from gridpact.community.banking.readers.cells import Row
-from gridpact.community.banking.readers.content import add_dates_and_currency, add_money
+from gridpact.community.banking.readers.content import (
+    add_dates_and_currency,
+    add_money,
+    is_amount_a_balance,
+    is_amount_uncertain,
+)
 from gridpact.community.banking.readers.dates import parse_date
 from gridpact.community.banking.readers.layout import Layout
 from gridpact.community.banking.readers.mapping import (
@@ -25,6 +30,8 @@ from gridpact.core.text.translation import Message
 from gridpact.energy.tables.header import HEAD_ROWS
 
 _ROLES = {name: role for role, names in COLUMNS.items() for name in names}
+_UNSPACED_NAMES = {name.replace(" ", ""): name for name in _ROLES}
+_MONEY_ROLES = ("amount", "debit", "credit", "net", "unnamed_amount")
 _UNIT = re.compile(
     r"(.+?)(?: in (?![(\[])| |\(|\[|_)[(\[ ]*([A-Za-z]{3}|euros?|[€£$]) ?[)\]]?", re.IGNORECASE
 )
@@ -78,12 +85,22 @@ def find_layout(rows: list[Row], name: str, options: ReadOptions) -> Layout:
     add_dates_and_currency(layout, sample)
     if is_named:
         return layout
+    is_amount_named = "amount" in layout.mapping or "debit" in roles
     is_proven = add_money(layout, entries, names)
     key = _derive_key(layout)
     is_asked = options.columns == ASK
     mapping = (not is_asked and options.columns) or options.mappings.get(key, "")
     try:
-        _apply_mapping(layout, mapping)
+        is_chosen = _apply_mapping(layout, mapping)
+        is_answered = options.is_replay or (is_chosen and options.columns)
+        if is_complete(layout.mapping) and not (is_answered or is_amount_named):
+            # A remembered choice is doubted only if the rows speak against it.
+            is_guess = not (is_chosen or options.use_defaults or "balance" in names)
+            if is_amount_a_balance(layout, entries) or (
+                is_guess and is_amount_uncertain(layout, entries)
+            ):
+                for role in (*_MONEY_ROLES, "balance"):  # The form must not suggest them.
+                    roles.pop(role, None)
         if is_asked or not is_complete(layout.mapping):
             raise rejection(name, _DOUBT)
     except InputError as error:
@@ -109,19 +126,22 @@ def _derive_key(layout: Layout) -> str:
     return sha256(shape.encode()).hexdigest()[:16]
 
 
-def _apply_mapping(layout: Layout, mapping: str) -> None:
-    """Replace the roles that a person has chosen."""
+def _apply_mapping(layout: Layout, mapping: str) -> bool:
+    """Replace the roles that a person has chosen, and tell whether amounts are among them."""
     titles = [layout.title(column) for column in range(layout.width)]
     chosen = parse_mapping(mapping, titles)
-    if chosen.keys() & {"amount", "debit", "credit"}:
+    if has_money := not chosen.keys().isdisjoint(_MONEY_ROLES):
         # A balance that the arithmetic has found stays, since it exposes swapped columns.
-        for role in ("amount", "debit", "credit", "net", "unnamed_amount"):
+        if layout.roles.pop("doubtful_balance", None):
+            del layout.roles["balance"]
+        for role in _MONEY_ROLES:
             layout.roles.pop(role, None)
     for role, columns in list(layout.roles.items()):
         layout.roles[role] = [column for column in columns if column not in chosen.values()]
         if not layout.roles[role]:
             del layout.roles[role]
     layout.roles.update({role: [column] for role, column in chosen.items()})
+    return has_money
 
 
 def find_header_roles(rows: list[Row]) -> tuple[int | None, set[str]]:
@@ -138,8 +158,15 @@ def split_unit(title: str) -> tuple[str, str]:
     """
     match = _UNIT.fullmatch(title)
     if match and currencies_of(match[2].upper()):
-        return normalize_word(match[1]), match[2].upper()
-    return normalize_word(title), ""
+        return _normalize_title(match[1]), match[2].upper()
+    return _normalize_title(title), ""
+
+
+def _normalize_title(title: str) -> str:
+    """Normalize a name, and join a known one that a hyphen or a line break has split."""
+    words = normalize_word(title)
+    joined = words.replace(" ", "")
+    return _UNSPACED_NAMES.get(joined, words) if words not in _ROLES and joined != words else words
 
 
 def _find_header(rows: list[Row]) -> int | None:

@@ -5,12 +5,15 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
-from gridpact.community.banking.readers.amounts import currencies_of, parse_amount
-from gridpact.community.banking.readers.arithmetic import find_reading
+from gridpact.community.banking.readers.amounts import cents_of, currencies_of, parse_amount
+from gridpact.community.banking.readers.arithmetic import find_reading, follows_amounts
 from gridpact.community.banking.readers.cells import Row
 from gridpact.community.banking.readers.dates import parse_booking_date, parse_date
 from gridpact.community.banking.readers.direction import sign_of_mark
 from gridpact.community.banking.readers.layout import Layout
+
+_WHOLE_AMOUNT = re.compile(r"(?!0\d|\d{7})[^-.,]*")
+"""An unsigned amount without cents. A number with a leading zero or seven digits is a reference."""
 
 
 def add_dates_and_currency(layout: Layout, sample: Sequence[Row]) -> None:
@@ -62,8 +65,10 @@ def add_money(layout: Layout, sample: Sequence[Row], names: Mapping[str, int]) -
         return False
     pair = {"credit": reading.credit, "debit": reading.debit}
     used = sorted({column for column in pair.values() if column is not None})
-    if reading.balance is not None:
-        roles.setdefault("balance", [reading.balance])
+    if reading.balance is not None and "balance" not in roles:
+        roles["balance"] = [reading.balance]
+        if reading.balance not in certain:  # References may grow by the amounts by chance.
+            roles["doubtful_balance"] = [reading.balance]
     # Unsigned amounts are half of a pair only beside an empty column. Otherwise a word in each
     # row may give its direction, which the balance cannot tell for the oldest row.
     unused = [
@@ -75,6 +80,40 @@ def add_money(layout: Layout, sample: Sequence[Row], names: Mapping[str, int]) -
     else:
         roles["amount"] = roles["unnamed_amount"] = used
     return min(reading.amounts) < 0 < max(reading.amounts)
+
+
+def is_amount_a_balance(layout: Layout, sample: Sequence[Row]) -> bool:
+    """Tell whether the amount column, which no balance checks, runs like a balance itself."""
+    if "amount" not in layout.mapping or "balance" in layout.roles:
+        return False
+    columns = layout.column("amount"), *layout.other_columns
+    amounts, *others = ([row.read_cents(column) for row in sample] for column in columns)
+    return follows_amounts(amounts, others)
+
+
+def is_amount_uncertain(layout: Layout, sample: Sequence[Row]) -> bool:
+    """Tell whether the columns that `add_money` has found allow a second reading."""
+    moved = [row for row in sample if layout.read_written_cents(row)]
+    zeros = [row for row in sample if layout.has_amount(row) and not layout.read_written_cents(row)]
+    for column in (*layout.other_columns, *layout.columns("balance")) if moved else ():
+        # With `0;12,50` and `12;0`, the rows of a pair's other half would be skipped as zeros.
+        has_rest = any(row.read_cents(column) for row in zeros)
+        if has_rest and not any(row.read_cents(column) for row in moved):
+            return True
+    whole = {
+        column
+        for column, cells in _list_cells(sample, range(layout.width)).items()
+        if all(map(_WHOLE_AMOUNT.fullmatch, cells)) and any(map(cents_of, cells))
+    }
+    if "balance" in layout.roles:
+        # The rows `1;12,00` and `2;14,00` may as well have a counter and an amount.
+        return len(sample) < 3 and whole.issuperset(_list_cells(sample, layout.amount_columns))
+    if "unnamed_amount" not in layout.roles or whole.isdisjoint(layout.other_columns):
+        return False
+    # Whole amounts leave a balance's cents as they are, even if rows are missing in between.
+    values = [c for row in sample if (c := row.read_cents(layout.column("amount"))) is not None]
+    fractions = {cents % 100 for cents in values}
+    return len(values) == 1 or (len(fractions) == 1 and fractions != {0})
 
 
 def _list_cells(rows: Sequence[Row], columns: Sequence[int]) -> dict[int, list[str]]:

@@ -140,11 +140,11 @@ def _question_unsigned(
             return rejection(rows[0].place, message)
     amount = layout.amount_columns[0]
     is_named = "unnamed_amount" not in layout.roles
-    neighbours = [column for column in (amount - 1, amount + 1) if column in layout.other_columns]
+    halves = [c for c in layout.other_columns if abs(c - amount) == 1 or not options.use_defaults]
     # An unknown amount column may be the debit half of a pair whose other half is empty.
     may_be_debits = not is_named and (
         layout.header is not None
-        or any(not any(row.cell(column) for row in rows) for column in neighbours)
+        or any(not any(row.cell(column).strip("0.,") for row in rows) for column in halves)
     )
     # With both parties in every row, the direction depends on which one is the community.
     payees = {row.cell(layout.column("payee")) for row in rows}

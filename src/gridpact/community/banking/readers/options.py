@@ -48,6 +48,8 @@ class ReadOptions:
     """Lines of `COLUMN=ROLE`, for a table whose names do not give its date and its amounts."""
     mappings: Mapping[str, str] = field(default_factory=dict)
     """The remembered values of `columns`, by the key of the table's layout."""
+    is_replay: bool = False
+    """Whether to accept doubtful columns, to find the entries that were once made of them."""
 
     def owns(self, account: str) -> bool:
         """Return whether an IBAN or a national account number is one of the community's."""

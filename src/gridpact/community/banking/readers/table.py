@@ -66,7 +66,8 @@ def read_table(rows: list[Row], name: str, options: ReadOptions) -> Statement:
     try:
         return _read_rows(layout, name, options)
     except InputError as error:
-        if not (layout.key and (options.columns or layout.key in options.mappings)):
+        is_mapped = layout.key and (options.columns or layout.key in options.mappings)
+        if not (is_mapped or "doubtful_balance" in layout.roles):
             raise
         message = Message(
             "The columns were read as {columns}. If that is wrong, name them with --column.",

@@ -134,6 +134,16 @@ def test_columns_are_mapped_once_and_can_be_changed(office, june, tmp_path):
     assert sum_account(june, Account.BANK) == 300
 
 
+def test_a_whole_amount_beside_a_balance_is_asked_about(office, june, tmp_path):
+    path = tmp_path / "x.csv"
+    path.write_text("01.02.2026;Fee 1;12;1012,37\n01.02.2026;Fee 2;12;1024,37\n")
+    question = send_files(office, STATEMENTS, path)
+    assert re.findall(r'<option value="(\d)" selected', question.text) == ["1"]
+    choices = {"column-date": "1", "column-amount": "3", "column-balance": "4"}
+    press(office, office.get(question.url, params=choices), "Book the statement")
+    assert sum_account(june, Account.BANK) == 2400
+
+
 def test_an_ambiguous_file_gets_a_question_and_a_broken_one_an_error(office, june, tmp_path):
     path = tmp_path / "x.csv"
     path.write_text("Date,Text,Amount\n01/02/2026,Grant,-5.00\n")
