@@ -16,7 +16,7 @@ from gridpact.community.banking.readers.amounts import (
     parse_amount,
 )
 from gridpact.community.members.cells import clean_text
-from gridpact.community.members.columns import plain_name
+from gridpact.community.members.columns import column_key, plain_name
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.problems import ProblemLog
@@ -157,12 +157,12 @@ def read_trial_table(path: Path, currency: str) -> TrialTable:
 
 
 def _find_columns(table: Table) -> dict[str, str]:
-    keys = {plain_name(name): key for key, names in _COLUMNS.items() for name in names}
-    keys |= dict.fromkeys(_TOTALS, "amount")
+    keys = {column_key(name): key for key, names in _COLUMNS.items() for name in names}
+    keys |= dict.fromkeys(map(column_key, _TOTALS), "amount")
     columns: dict[str, str] = {}
     for name in table.header:
-        # `plain_name` drops brackets with their contents, which matter in "Betrag (netto)".
-        words = plain_name(re.sub(r"[()\[\]]", " ", name))
+        # `column_key` drops brackets with their contents, which matter in "Betrag (netto)".
+        words = column_key(re.sub(r"[()\[\]]", " ", name))
         key = keys.get(words, "")
         if re.search(r"(?<!/)kwh", name.casefold()) and (not words or key == "amount"):
             key = "quantity"

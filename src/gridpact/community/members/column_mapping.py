@@ -13,6 +13,7 @@ from gridpact.community.members.columns import (
     FIELDS,
     IGNORE,
     KNOWN_COLUMNS,
+    column_key,
     columns_of,
     plain_name,
 )
@@ -199,19 +200,16 @@ def ask_about_columns(
 
     may_debit_all = "signed" in columns and "debit" not in columns
     for name in unused:
-        term = next((key for key, words in _TERMS.items() if words.search(plain_name(name))), "")
+        spellings = f"{plain_name(name)}, {column_key(name)}"
+        term = next((key for key, words in _TERMS.items() if words.search(spellings)), "")
         if term and FIELDS[term] not in columns and any(read_values(name)):
             yield ColumnQuestion(name, term)
         elif may_debit_all and is_payment_column(name, read_values(name)):
             yield ColumnQuestion(name, "payment")
-        elif _LEAVING.search(plain_name(name)) and has_missing_days(name, "to"):
+        elif _LEAVING.search(spellings) and has_missing_days(name, "to"):
             yield ColumnQuestion(name, "to")
-        elif _JOINING.search(plain_name(name)) and has_missing_days(name, "from"):
+        elif _JOINING.search(spellings) and has_missing_days(name, "from"):
             yield ColumnQuestion(name, "from")
         # A column such as "Beitrag bezahlt am" records payments, and says nothing about fees.
-        elif (
-            _FEE_GROUP.search(plain_name(name))
-            and differs_between_rows(name)
-            and not has_days(name)
-        ):
+        elif _FEE_GROUP.search(spellings) and differs_between_rows(name) and not has_days(name):
             yield ColumnQuestion(name, FEE)

@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.members.cells import parse_business_role, parse_directions
-from gridpact.energy.metering.detection.vocabulary import role_in
+from gridpact.energy.metering.detection.vocabulary import role_in, separate_words
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -129,13 +129,15 @@ def columns_of(table: Table, fields: Mapping[str, str]) -> TableColumns:
     points = {
         name: directions for name in header if (directions := _find_point_directions(table, name))
     }
-    plain = {plain_name(name): name for name in reversed(header) if name not in points}
+    plain = {column_key(name): name for name in reversed(header) if name not in points}
     names = {}
     german = sum(1 if _GERMAN.search(name.casefold()) else -1 for name in points)
     for key, (in_german, in_english) in COLUMNS.items():
-        name = next((alias for alias in (*in_german, *in_english) if alias in plain), None)
+        name = next(
+            (alias for alias in (*in_german, *in_english) if column_key(alias) in plain), None
+        )
         if name is not None:
-            names[key] = plain[name]
+            names[key] = plain[column_key(name)]
             german += (name in in_german) - (name in in_english)
     for name, field in fields.items():
         if field in _POINT_FIELDS:
@@ -159,7 +161,7 @@ def columns_of(table: Table, fields: Mapping[str, str]) -> TableColumns:
 
 def _find_point_directions(table: Table, name: str) -> Directions | None:
     """Return the direction of a column of metering points, or None for any other column."""
-    text = re.sub(r"feed\W?in\b", "feedin", name.casefold().replace("_", " "))
+    text = re.sub(r"feed\W?in\b", "feedin", separate_words(name).casefold())
     if _KIND.search(text):
         return None
     words = re.findall(r"[^\W_]+", _FILLER.sub(" ", _POINT.sub(" ", text)))
@@ -185,6 +187,11 @@ def _sample_cells(table: Table, name: str) -> set[str]:
     """Return a column's distinct values in the first rows."""
     place = table.header.index(name)
     return {row[place].strip() for row in table.sample if len(row) > place} - {""}
+
+
+def column_key(name: str) -> str:
+    """Return a key that is equal for "Teilnahme-faktor" and "Teilnahmefaktor", "seit" and "ab"."""
+    return re.sub(r"\bseit\b", "ab", plain_name(name)).replace(" ", "")
 
 
 def plain_name(name: str) -> str:

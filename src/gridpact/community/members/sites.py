@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.members.cells import parse_answer, parse_number
-from gridpact.community.members.columns import plain_name
+from gridpact.community.members.columns import column_key
 from gridpact.community.members.row_groups import find_row
 from gridpact.core.errors import shown
 from gridpact.core.model.certificate_schemes import RENEWABLE
@@ -64,7 +64,7 @@ def find_site_columns(header: Sequence[str], keys: Sequence[str]) -> dict[str, s
         key: name
         for name in header
         for key in keys
-        if plain_name(_KILOWATTS.sub(" ", name)) in _NAMES[key]
+        if column_key(_KILOWATTS.sub(" ", name)) in map(column_key, _NAMES[key])
         and (key in {"plant", "battery"}) == bool(_KILOWATTS.search(name))
     }
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Member
     from gridpact.community.members.rows import Row
 
-_STEP = re.compile(r"(.+) (?:from|ab) (\d\S+)", re.IGNORECASE)
+_STEP = re.compile(r"(.+) (?:from|ab|seit) (\d\S+)", re.IGNORECASE)
 _EXAMPLE = "private, standard from 2027-01-01"
 
 

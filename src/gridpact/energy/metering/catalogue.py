@@ -155,7 +155,7 @@ def fits(profile: FormatProfile, table: Table, assigned: Iterable[str] = ()) -> 
     """
     files = profile.recognise.files
     return (
-        (not files or any(matches(pattern, table.path.name) for pattern in files))
+        (not files or any(_occurs(pattern, (table.path.name, table.name)) for pattern in files))
         and all(_occurs(pattern, table.header) for pattern in profile.recognise.columns)
         and all(_occurs(pattern, table.preamble) for pattern in profile.recognise.above)
         and not any(_list_misfits(profile, table, assigned))

@@ -52,6 +52,11 @@ class Intervals:
     flags: NDArray[np.uint8] | None
 
 
+def _offer_gap(fault: Message) -> Message:
+    remedy = 'to treat such values as gaps, set profiles.absurd = "substitute"'
+    return join_messages("; ", fault, remedy).in_browser(fault)
+
+
 class ChannelReader:
     """Reader of a file's channels, which reports faulty cells or skips them by the policy.
 
@@ -178,9 +183,8 @@ class ChannelReader:
         )
         for row in self._list_rejected_rows(track.rows[~numbers.valid & ~empty]):
             text = shown(self._text(channel, row))
-            self._report(
-                channel, row, Message("{text} is not a number; {remedy}", text=text, remedy=remedy)
-            )
+            fault = Message("{text} is not a number; {remedy}", text=text, remedy=remedy)
+            self._report(channel, row, _offer_gap(fault))
         gaps = track.rows[empty & (track.starts_s >= period[0]) & (track.starts_s < period[1])]
         if self._policy.substitute_gaps:
             self.skipped["empty"] += len(gaps)
@@ -318,7 +322,7 @@ class ChannelReader:
                     limit=allowed,
                     remedy=remedy,
                 )
-            self._report(channel, row, message)
+            self._report(channel, row, _offer_gap(message))
         return valid & ~wrong
 
     def _as_register(

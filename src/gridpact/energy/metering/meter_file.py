@@ -10,7 +10,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
-from gridpact.core.text.translation import Message, Plain
+from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.energy.metering.channels import ALWAYS, ChannelReader
 from gridpact.energy.metering.import_warnings import list_file_warnings
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.layout import Channel, Layout
     from gridpact.energy.tables.problems import ProblemLog
 
-INTERVAL_MIN_S = 60
+INTERVAL_MIN_S = 1
 INTERVAL_MAX_S = 3600
 
 
@@ -134,6 +134,13 @@ class MeterFile:
                 repeats=self._timeline.policy.repeats,
             ),
         ]
+        if self._timeline.strays:
+            note = Message(
+                "{count} empty row between the intervals was skipped",
+                "{count} empty rows between the intervals were skipped",
+                count=self._timeline.strays,
+            )
+            self.notes.append(join_messages(": ", self.problems.file, note))
         return series
 
     def _check_sums(self, energy: SlotEnergy, edges_s: IntArray) -> None:

@@ -86,6 +86,10 @@ def read_times(
         labels, rules = read_numbered(dates, numbers, rules, file)
     else:
         labels = rows.labels(time_columns)
+        if profile.sender == "PVGIS":  # The satellite's image of 12:10 stands for the hour from 12.
+            labels = replace(
+                labels, texts=[re.sub(r"(?<=:\d\d)\d\d$", "00", t) for t in labels.texts]
+            )
     return rows, labels, lambda length_s: replace(rules, interval_s=length_s or rules.interval_s)
 
 

@@ -14,8 +14,9 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
-from gridpact.energy.metering.catalogue import recognise
+from gridpact.energy.metering.catalogue import matches, recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
+from gridpact.energy.metering.detection.answer_scope import limit_answers, select_options
 from gridpact.energy.metering.detection.proposal import SENDER, build_question, propose
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.repetition import join_tables, names_its_meters
@@ -135,16 +136,24 @@ def _read_tables(files: Sequence[Path], options: ReadOptions, policy: DataPolicy
             tables += open_meter_tables(path, delimiter)
         except InputError as error:
             problems += error.problems
+    for pattern in options.file_settings or ():
+        if not any(matches(pattern, table.name) for table in tables):
+            problems.append(Problem("--set", f"{pattern!r} is none of the files; correct the name"))
     if tables and not problems and (data := _read_joined(tables, options, policy)):
         return data
     placed: list[_PlacedTable] = []
     while tables:  # Only `placed` may keep a table, so that `_assemble` can release its rows.
         try:
-            choice = _choose_profile(tables[0], options)
+            choice = _choose_profile(tables[0], select_options(tables[0], options))
             placed.append(_place(tables[0], choice, options, policy))
-        except AmbiguousFormatError:
+        except AmbiguousFormatError as question:
             if not problems:
-                raise
+                if options.file_settings is None:
+                    raise
+                others = [*(other.table for other in placed), *tables[1:]]
+                raise limit_answers(
+                    question, others, options, lambda *args: _choose_profile(*args).profile
+                ) from None
         except InputError as error:
             problems += error.problems
         del tables[0]
@@ -201,7 +210,7 @@ def _read_joined(
 ) -> MeterData | None:
     """Read consecutive files of one format as a single table; return None if that fails."""
     joined = join_tables(tables)
-    if joined is None or "duplicates" in options.settings:
+    if joined is None or options.file_settings or "duplicates" in options.settings:
         return None
     try:
         choice = _choose_profile(joined, options)
@@ -230,6 +239,7 @@ def _share_standard_time(
         tuple(table.table.header): table.choice.profile.time.zone
         for table in proposed.values()
         if table.choice.profile.time.zone not in {"", table.choice.profile.time.stated_zone}
+        and "time_zone" not in select_options(table.table, options).settings
     }
     for index, table in proposed.items():
         profile, zone = table.choice.profile, zones.get(tuple(table.table.header))
@@ -251,7 +261,9 @@ def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPoli
         raise InputError(problems.problems() or [fault])
     description = _describe(table, choice, layouts, files)
     overrides_unit = "unit" in options.settings and contradicts_stated_unit(table, profile)
-    file_format = FileFormat(table.path, profile, basis, description, overrides_unit)
+    file_format = FileFormat(
+        table.path, profile, basis, description, overrides_unit, table_name=table.name
+    )
     return _PlacedTable(table, choice, file_format, problems, layouts, files)
 
 

@@ -177,7 +177,10 @@ class SeriesMerger:
                 remedy = Message("if the sheets are different meters, save each as a separate file")
                 self._problems.append(Problem(part.file, join_messages("; ", fault, remedy)))
             elif self._repeats is Repeats.REFUSE:
+                is_column = part.info.meter and not part.info.meter[-3:].isdecimal()
+                apart = "if each file is a household, add --set households=one; otherwise "
                 remedy = verbatim(
+                    f"{apart if is_column else ''}"
                     'give only the right file, or set profiles.duplicates = "first" or "last"'
                 ).in_browser(
                     Message(

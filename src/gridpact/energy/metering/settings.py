@@ -34,6 +34,7 @@ _CHOICES = {
     "unit": tuple(UNIT_NAMES),
     "values": ("interval", "total"),
     "label": ("start", "end"),
+    "households": ("one", "several"),
     "fixed_day": ("true",),
     "stated_zone": ("use", "ignore"),
     "delimiter": tuple(DELIMITERS),

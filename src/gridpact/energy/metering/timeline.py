@@ -21,6 +21,7 @@ from gridpact.energy.metering.clock_changes import (
     place_fixed_days,
     resolve_marks,
 )
+from gridpact.energy.metering.detection.vocabulary import NO_VALUE
 from gridpact.energy.tables.calendar import local_text
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
 
@@ -89,6 +90,8 @@ class Timeline:
         self.layout, self.policy, self.problems = layout, policy, problems
         self.gaps = 0
         """Number of missing intervals that the policy tolerates."""
+        self.strays = 0
+        """Number of empty rows between the intervals, which were skipped."""
         self.repeats = 0
         """Number of rows that were dropped for another row with the same time."""
         self.guessed_hours: set[str] = set()
@@ -160,6 +163,8 @@ class Timeline:
             order = np.argsort(times, kind="stable")
             rows, times = rows[order], times[order]
         if (np.diff(times) != self.interval_s).any():
+            kept = ~self._find_empty_strays(rows, times)
+            rows, times, positions = rows[kept], times[kept], (positions - np.cumsum(~kept))[kept]
             kept = self._check_steps(rows, times, np.diff(positions) * self.interval_s)
             rows, times = rows[kept], times[kept]
         starts_s = times - self.interval_s if rules.label is IntervalLabel.END else times
@@ -174,6 +179,16 @@ class Timeline:
                 pair = rows[np.isin(times, [times[index] - SECONDS_PER_HOUR, times[index]])]
                 is_skipped[index] = len(pair) < 2 or self._values_differ(pair)
         return Track(rows[exists], starts_s[exists], repeats_s[exists], rows[is_skipped])
+
+    def _find_empty_strays(self, rows: IntArray, times: IntArray) -> NDArray[np.bool_]:
+        """Return a mask of the rows that lie between the intervals and have no value."""
+        offsets_s, counts = np.unique(times % self.interval_s, return_counts=True)
+        strays: NDArray[np.bool_] = times % self.interval_s != offsets_s[counts.argmax()]
+        for name in {channel.column for channel in self.layout.channels} if strays.any() else ():
+            cells = self.layout.rows.columns[name].gather(rows[strays])
+            strays[np.flatnonzero(strays)] = [(c or "").strip().lower() in NO_VALUE for c in cells]
+        self.strays += int(strays.sum())
+        return strays
 
     def _resolve(self, rows: IntArray, times: IntArray) -> tuple[IntArray, IntArray]:
         """Resolve the timestamps near clock changes, and report those that denote no instant."""
@@ -321,7 +336,7 @@ class Timeline:
                 row=place,
                 earlier=earlier,
             )
-        remedy = Message("correct the time")
+        remedy = Message("correct the time, or resample irregular readings to fixed intervals")
         if self._offset_s(time_s - step_s) != self._offset_s(time_s):
             remedy = Message("clocks change in between: give the file in shorter intervals")
         return Message(

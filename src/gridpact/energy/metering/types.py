@@ -67,6 +67,8 @@ class ReadOptions:
     """The content of messages that the caller has already read."""
     asks_about_zones: bool = True
     """Whether a file's own zone raises a question, or just applies if its profile has none."""
+    file_settings: Mapping[str, Mapping[str, str]] | None = None
+    """Further settings by the pattern of a table's name; None if the caller accepts none."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -118,6 +120,8 @@ class FileFormat:
     """Whether the setting `unit` contradicts a unit that the file states."""
     delivery: Delivery | None = None
     """None for a table."""
+    table_name: str = ""
+    """The file's name, with the sheet if a workbook has several tables."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -15,7 +15,7 @@ from gridpact.core.model.file_notes import FileNotes
 from gridpact.energy.metering.detection.time_axis import list_time_columns
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.dialect import decode_text
-from gridpact.energy.tables.header import HEAD_ROWS, normalise_name
+from gridpact.energy.tables.header import HEAD_ROWS, compact_name, normalise_name
 from gridpact.energy.tables.problems import ProblemLog, damaged_file, unreadable_file
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.table import missing_columns
@@ -84,7 +84,7 @@ class Columns:
 
     def find(self, wanted: str) -> str:
         """Return the file's spelling of a column's name, or raise InputError."""
-        matches = [name for name in self.cells if normalise_name(name) == normalise_name(wanted)]
+        matches = [name for name in self.cells if compact_name(name) == compact_name(wanted)]
         matches = [wanted] if wanted in matches else matches
         if len(matches) != 1:
             hint, listed = closest(wanted, list(self.cells)), ", ".join(map(repr, self.cells))

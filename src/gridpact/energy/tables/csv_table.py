@@ -214,12 +214,17 @@ class CsvTable(Table):
                     rows.append((line, *row, ""))
                 elif len(row) >= width and not any(row[width:]):
                     rows.append((line, *row[:width]))
-                elif any(map(str.strip, row)):
+                elif any(map(str.strip, row)) and not self._is_legend(row):
                     malformed.append((line, len(row)))
                 line = first_line + reader.line_num
         except csv.Error as error:
             raise self._syntax_error(line, error) from error
         return self._to_frame(rows)
+
+    def _is_legend(self, row: Sequence[str]) -> bool:
+        """Test for a line of PVGIS's footer, such as "P: PV system power (W)"."""
+        is_entry = row[0].partition(": ")[0] in self.header or row[0].startswith("PVGIS (c)")
+        return is_entry and "H_sun" in self.header
 
     def _to_frame(self, rows: Sequence[tuple[object, ...]]) -> pl.DataFrame:
         import polars as pl

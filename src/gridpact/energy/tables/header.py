@@ -31,9 +31,9 @@ def find_header(rows: Sequence[list[str]], known_columns: Iterable[str]) -> int:
     The header is the first row with the most known columns. Failing that, it is the row before the
     rows with timestamps. Rows above the header may have dates too, such as the exported period.
     """
-    known = {normalise_name(name) for name in known_columns} - {""}
+    known = {compact_name(name) for name in known_columns} - {""}
     if known:
-        matches = [len(known.intersection(map(normalise_name, row))) for row in rows]
+        matches = [len(known.intersection(map(compact_name, row))) for row in rows]
         if max(matches):
             return matches.index(max(matches))
     starts = _find_data_starts(rows)
@@ -150,6 +150,14 @@ def is_units_row(row: Sequence[str], names: Sequence[str]) -> bool:
 def normalise_name(name: str) -> str:
     """Normalise a column name: NFC, no byte order mark, lower case, underscores for spaces."""
     return "_".join(normalize("NFC", name).replace("\ufeff", "").casefold().split())
+
+
+def compact_name(name: str) -> str:
+    """Normalise a column name, and remove the spaces, line breaks and hyphens within it."""
+    # The minus of "A-" or "-A" is a direction, and that of "1-12" tells it from "11-2".
+    return re.sub(
+        r"(?<=[^\W\d_])[-\u00ad\u2010\u2011]_?(?=[^\W\d_])|(?<!\d)_", "", normalise_name(name)
+    )
 
 
 def number_repeats(names: Sequence[str]) -> list[str]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.energy.tables.fixed_point import ONE, parse_number, whole_number
-from gridpact.energy.tables.header import normalise_name
+from gridpact.energy.tables.header import compact_name, normalise_name
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -58,9 +58,10 @@ def number_columns(
     ]
     columns = {}
     for quantity, forms in {**required, **optional}.items():
-        present = [name for name in header if normalise_name(name) in forms]
+        factors = {compact_name(form): factor for form, factor in forms.items()}
+        present = [name for name in header if compact_name(name) in factors]
         if len(present) == 1:
-            columns[quantity] = (present[0], forms[normalise_name(present[0])])
+            columns[quantity] = (present[0], factors[compact_name(present[0])])
         elif present:
             problems.append(
                 Problem(file, f"has {' and '.join(present)}; keep only one of these columns")

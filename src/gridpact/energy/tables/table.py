@@ -12,6 +12,7 @@ from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message, Plain, join_messages
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.header import (
+    compact_name,
     find_header,
     is_caption,
     is_comment,
@@ -91,6 +92,10 @@ class Table(ABC):
         self._normalised_indexes: dict[str, int] = {}
         for i, name in enumerate(map(normalise_name, self.header)):
             self._normalised_indexes[name] = -1 if name in self._normalised_indexes else i
+        compact = list(map(compact_name, self.header))
+        counts = Counter(compact)
+        for i, name in enumerate(compact):
+            self._normalised_indexes.setdefault(name, i if counts[name] == 1 else -1)
 
     def keep_unnamed_column(self) -> None:
         """Add the first unnamed field at the end of the header as a column, if there is one.
@@ -130,10 +135,12 @@ class Table(ABC):
             return hashlib.file_digest(stream, "sha256").hexdigest()
 
     def column_index(self, column: str) -> int:
-        """Return a column's index, ignoring case if that is unambiguous; -1 if not found."""
+        """Return a column's index, ignoring case and hyphens if unambiguous; -1 if not found."""
         if column in self._indexes:
             return self._indexes[column]
-        return self._normalised_indexes.get(normalise_name(column), -1)
+        return self._normalised_indexes.get(
+            normalise_name(column), self._normalised_indexes.get(compact_name(column), -1)
+        )
 
 
 def _complete_names(names: Sequence[str]) -> list[str]:

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.catalogue import dump_profile, load_bundled_profiles
+from gridpact.energy.metering.detection.answer_scope import split_settings
 from gridpact.energy.metering.detection.channels import is_solar, local_hours
 from gridpact.energy.metering.detection.vocabulary import ID_LENGTH_MAX, id_of
 from gridpact.energy.metering.import_warnings import number_of
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.types import FileFormat, MeterData, MeterSeries
 
 SCENARIO = "scenario.toml"
+PLANT_MODELS = ("PVGIS", "Renewables.ninja")
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +69,7 @@ def survey(
     Raises:
         InputError: a file is not a meter file, or the user must supply a setting.
     """
-    data = read_meter_files(files, ReadOptions(time_zone, settings))
+    data = read_meter_files(files, split_settings(ReadOptions(time_zone, settings)))
     zone, *other_zones = {file_format.profile.time.zone for file_format in data.formats}
     is_regional = "/" in zone and not zone.startswith("Etc/") and not other_zones
     if prefer_sender_zone and is_regional and zone != time_zone and "time_zone" not in settings:
@@ -90,6 +92,11 @@ def survey(
     )
     profiles = _load({**contents, SCENARIO: draft.to_toml(None)})
     notes = list(map(str, data.notes))
+    notes += [
+        f"! {file.table_name} states another unit; for one file only, write --set FILE:unit=..."
+        for file in data.formats
+        if file.overrides_unit and files[1:]
+    ]
     findings = (
         *report.truncate_lines([str(file_format.description) for file_format in data.formats]),
         *report.truncate_lines(notes),
@@ -136,6 +143,16 @@ def _choose_days(data: MeterData, time_zone: str, gaps: str) -> tuple[range, lis
     # A register lacks the reading that ends its last slot, which the policy can substitute.
     if whole and gaps != "refuse" and any(s.flags[-2:][0] != Flag.MISSING for s in data.series):
         whole = range(whole.start, len(data.days))
+    covered = range(len(data.days))
+    loads = [series for series in data.series if series.role is not Role.GENERATION]
+    if loads and any(file.profile.sender in PLANT_MODELS for file in data.formats):
+        # Such a download often has many more years than the meters, and begins at midnight UTC.
+        plants = [series for series in data.series if series not in loads]
+        covered, modelled = _find_whole_days(data, loads), _find_whole_days(data, plants)
+        whole = range(max(covered.start, modelled.start), min(covered.stop, modelled.stop))
+        if not whole:
+            message = "the plants and the loads share no complete day; download the loads' year"
+            raise InputError([Problem("--from", message)])
     if not whole:
         message = (
             f"cover no complete day in {time_zone}; give files that go from midnight to midnight"
@@ -147,7 +164,7 @@ def _choose_days(data: MeterData, time_zone: str, gaps: str) -> tuple[range, lis
     notes += [
         f"{day} is omitted, because its readings are incomplete"
         for index, day in enumerate(data.days)
-        if index not in whole
+        if index in covered and index not in whole
     ]
     if later := whole[DAYS_MAX:]:
         notes.append(
@@ -172,7 +189,7 @@ def _store_profiles(formats: Sequence[FileFormat]) -> tuple[list[str], dict[str,
         if not name:
             name = f"format-{len(contents) + 1}.toml" if len(distinct) > 1 else "format.toml"
             # Files with equal columns can differ in unit or direction, so each keeps its profile.
-            files = tuple(f.path.name for f in formats if f.profile == profile)
+            files = tuple(f.table_name or f.path.name for f in formats if f.profile == profile)
             pinned = replace(profile, recognise=replace(profile.recognise, files=files))
             contents[name] = dump_profile(pinned if len(distinct) > 1 else profile)
         names.append(name)

@@ -223,8 +223,7 @@ def test_division_is_the_split_of_the_ledger(energies: list[int], parts: int) ->
 @pytest.mark.parametrize(
     ("interval_s", "slot_s", "expected"),
     [
-        (30, HOUR, "allowed: the same, or 60 to 3600 s"),
-        (7200, HOUR, "allowed: the same, or 60 to 3600 s"),
+        (7200, HOUR, "allowed: the same, or 1 to 3600 s"),
         (2400, HOUR, "allowed: the same or a length that divides it; set slot_length_s = 2400"),
         (1200, 900, "allowed: the same or shorter; set slot_length_s = 1200"),
     ],

@@ -234,7 +234,8 @@ def test_the_scenario_says_what_is_too_high(tmp_path: Path) -> None:
     found = made.refusal()
     assert found == [
         f"meters.csv:{line}: column load_a: {value} Wh is absurd; allowed: 0 to 3000 W on "
-        "average, which is profiles.highest_w; correct the value or profiles.unit"
+        "average, which is profiles.highest_w; correct the value or profiles.unit; "
+        'to treat such values as gaps, set profiles.absurd = "substitute"'
         for line, value in ((7, "70000"), (TRADED + 3, "3000.0001"))
     ]
 

@@ -12,7 +12,9 @@ from pathlib import Path
 
 import pytest
 from tests.support.exchange_report import GIVEN, SURPLUS_PART, TAKEN, TAKEN_PART, write_report
+from xlsxwriter import Workbook
 
+from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.energy.tables.toml_file import read_toml
@@ -491,3 +493,123 @@ def test_days_beyond_the_limit_of_a_scenario_are_named(tmp_path: Path) -> None:
     result = survey([tmp_path / "a.csv"], tmp_path / "new", "UTC", {})
     assert sums(result) == {"a": (f"{366 * 7.2:,.1f} kWh", NOTHING)}
     assert "2025-01-01 to 2025-01-04 is omitted" in "\n".join(result.findings)
+
+
+def answer(files: Sequence[Path], *values: str) -> dict[str, tuple[str, str]]:
+    """Answer each question with the first choice that sets the next value; return the sums."""
+    settings: dict[str, str] = {}
+    for value in values:
+        with pytest.raises(AmbiguousFormatError) as question:
+            run_survey(files[0].parent, *files, **settings)
+        choices = question.value.interpretations
+        choice = next(c.settings for c in choices if value in c.settings.values())
+        options = [f"{key}={text}" for key, text in choice.items()]
+        assert all(option in str(question.value) for option in options)
+        settings |= profile_keys(options)
+    return sums(run_survey(files[0].parent, *files, **settings))
+
+
+@pytest.mark.parametrize(("name", "answers"), [("pv.csv", []), ("b.csv", ["generation"])])
+def test_tables_of_loads_and_plants_are_joined_by_home(tmp_path, name, answers):
+    loads = write(tmp_path, "load.csv", {"H1": home, "H2": small})
+    plants = write(tmp_path, name, {"H1": sun, "H2": lambda hour: 2 * sun(hour)})
+    assert answer([plants, loads], *answers) == {
+        "h1": (kwh(home), kwh(sun)),
+        "h2": (kwh(small), kwh(sun, sun)),
+    }
+
+
+def test_sheets_of_loads_and_plants_are_joined_by_home(tmp_path):
+    with Workbook(tmp_path / "study.xlsx") as book:
+        for title, columns in {"Load": {"H1": home, "H2": small}, "PV": {"H1": sun}}.items():
+            sheet = book.add_worksheet(title)
+            for row, line in enumerate(write(tmp_path, "a.csv", columns).read_text().splitlines()):
+                sheet.write_row(row, 0, line.split(";"))
+    expected = {"h1": (kwh(home), kwh(sun)), "h2": (kwh(small), NOTHING)}
+    assert answer([tmp_path / "study.xlsx"]) == expected
+
+
+def test_an_answer_about_a_unit_leaves_other_files_alone(tmp_path):
+    ada = write(tmp_path, "ada.csv", {"value": lambda hour: 1000 * home(hour) + 0.1})
+    ben = write(tmp_path, "ben.csv", {"kWh": small})
+    assert answer([ada, ben], "wh") == {"ada": (kwh(home), NOTHING), "ben": (kwh(small), NOTHING)}
+
+
+@pytest.mark.parametrize("option", ["eva.csv:unit=wh", "ada.csv:unit=x", "ada.csv:gaps=leave"])
+def test_a_faulty_setting_for_one_file_is_rejected(tmp_path, option):
+    with pytest.raises(InputError, match="--set"):
+        run_survey(tmp_path, write(tmp_path, "ada.csv", {"kWh": home}), **profile_keys([option]))
+
+
+def test_appliances_do_not_become_members(tmp_path):
+    files = [
+        write(tmp_path, "ada.csv", {"Aggregate": home, "fridge": small}),
+        write(tmp_path, "ben.csv", {"Aggregate": lambda hour: 2 * home(hour), "oven": small}),
+    ]
+    assert answer(files, "one") == {"ada": (kwh(home), NOTHING), "ben": (kwh(home, home), NOTHING)}
+    assert set(answer(files[:1], "several")) == {"aggregate", "fridge"}
+    file = write(tmp_path, "eva.csv", {"use": home, "gen": sun, "Furnace": small})
+    assert answer([file], "one", "generation") == {"eva": (kwh(home), kwh(sun))}
+
+
+def test_circuits_with_unknown_names_are_asked_about(tmp_path):
+    parts = {f"X{n}": lambda hour, n=n: home(hour) / n + small(hour) / 9 for n in range(5, 9)}
+    parts["X9"] = small
+    file = write(tmp_path, "ada.csv", {"X1": home, **parts})
+    assert answer([file], "one") == {"ada": (kwh(home), NOTHING)}
+
+
+def test_numbered_houses_of_different_days_stay_apart(tmp_path):
+    first = write(tmp_path, "house_1.csv", {"kWh": home})
+    second = write(tmp_path, "house_2.csv", {"kWh": home}, hours=range(HOURS, 2 * HOURS))
+    assert set(answer([first, second])) == {"house-1", "house-2"}
+
+
+@pytest.mark.parametrize(
+    "extra",
+    [
+        {"remarks": lambda hour: {5: "PV cleaned", 9: "gas heater off"}.get(hour, "")},
+        {"Notes": lambda hour: {5: "3", 9: "away"}.get(hour, "")},
+        {"event": lambda hour: {5: "solar panels cleaned"}.get(hour, "")},
+        {"Unnamed: 0": lambda hour: str(3 * hour + hour % 2)},
+        {"dataid": lambda _: "26", "wind_speed": small},
+    ],
+)
+def test_columns_without_energy_change_nothing(tmp_path, extra):
+    file = write(tmp_path, "ada.csv", {"kWh": home, **extra})
+    assert answer([file]) == {"ada": (kwh(home), NOTHING)}
+
+
+def test_only_an_empty_row_may_lie_between_intervals(tmp_path):
+    file = write(tmp_path, "ada.csv", {"kWh": home})
+    file.write_text(f"{file.read_text()}\n2025-06-01 15:13:27;Null")
+    assert answer([file]) == {"ada": (kwh(home), NOTHING)}
+    file.write_text(file.read_text().replace("Null", "0.1"))
+    with pytest.raises(InputError, match="15:13:27"):
+        answer([file])
+
+
+def test_power_in_intervals_of_seconds_is_added_up(tmp_path):
+    times = (datetime(2025, 6, 1, tzinfo=UTC) + timedelta(seconds=30 * n) for n in range(2880))
+    file = tmp_path / "ada.csv"
+    file.write_text("time,power_w\n" + "".join(f"{time:%F %T},500\n" for time in times))
+    assert answer([file]) == {"ada": ("12.0 kWh", NOTHING)}
+
+
+@pytest.mark.parametrize("name", ["Ein-speisung", '"Ein-\nspeisung"', '"Einspei\nsung\n(kWh)"'])
+def test_a_direction_is_recognised_across_a_break(tmp_path, name):
+    file = write(tmp_path, "ada.csv", {"Bezug": home, name: small})
+    assert answer([file]) == {"ada": (kwh(home), kwh(small))}
+
+
+def test_a_pvgis_download_is_the_plant_on_the_days_of_the_load(tmp_path):
+    times = [datetime(2025, 5, 25, tzinfo=UTC) + timedelta(hours=n) for n in range(20 * 24)]
+    rows = "".join(f"{time:%Y%m%d:%H}10,{1000 * sun(time.hour)},12.5\n" for time in times)
+    plant = tmp_path / "ada-pv.csv"
+    plant.write_text(f"Slope: 30 deg.\ntime,P,H_sun\n{rows}\nP: PV system power (W)\n")
+    files = [write(tmp_path, "ada.csv", {"kWh": home}), plant]
+    profiles = run_survey(tmp_path, *files).profiles
+    assert profiles.pv_wh.tolist() == [[1000 * sun(hour - 2) for hour in range(HOURS)]]
+    plant.write_text(plant.read_text().replace("2025", "2024"))
+    with pytest.raises(InputError, match="no complete day"):
+        answer(files)

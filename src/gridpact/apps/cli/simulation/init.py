@@ -120,11 +120,11 @@ def fill(folder: Path, contents: Mapping[str, bytes]) -> None:
 def profile_keys(settings: list[str]) -> dict[str, str]:
     """Parse the `--set` options into keys of the `[profiles]` table."""
     for text in settings:
-        if not re.fullmatch(r"[a-z_]+(\..+)?=.+", text):
+        if not re.fullmatch(r"([^:=]+:)?[a-z_]+(\..+)?=.+", text):
             raise InputError([Problem("--set", f"{text!r} is not KEY=VALUE; write unit=wh")])
     # The name of a column may contain "=", whereas a role cannot.
     return dict(
-        text.rsplit("=", 1) if re.match(r"[a-z_]+\.", text) else text.split("=", 1)
+        text.rsplit("=", 1) if re.match(r"([^:=]+:)?[a-z_]+\.", text) else text.split("=", 1)
         for text in settings
     )
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.text.translation import Message
-from gridpact.energy.metering.detection.vocabulary import owner_in
+from gridpact.energy.metering.detection.vocabulary import HOME, owner_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -42,6 +42,8 @@ _COPY = re.compile(
 )
 """Marks that operating systems add to the name of a file that is saved again."""
 _METER_ID = re.compile(r"\d{3}")
+
+_OWNER_ID = rf"[A-Z]{{2}}\d{{3,}}|\d{{9,}}|(?i:\b{HOME}[- ]?[1-9]\d*)"
 
 
 class Curve(NamedTuple):
@@ -243,7 +245,7 @@ def _begin_differently(*files: _File) -> bool:
     """Test whether the files' names begin with different words, or have different meter ids."""
     owners = [owner_in(file.base_name) for file in files]
     words = {re.split(r"[\W\d_]", owner)[0] for owner in owners}
-    ids = {tuple(re.findall(r"[A-Z]{2}\d{3,}|\d{9,}", owner)) for owner in owners}
+    ids = {tuple(re.findall(_OWNER_ID, owner)) for owner in owners}
     return len(words - {""}) > 1 or len(ids - {()}) > 1
 
 

@@ -16,6 +16,7 @@ from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.time_axis import sample_cells
 from gridpact.energy.metering.profile import QualityCodes
 from gridpact.energy.tables.fixed_point import decimal_point
+from gridpact.energy.tables.header import NOTES
 from gridpact.energy.tables.table import missing_columns
 
 if TYPE_CHECKING:
@@ -95,6 +96,11 @@ def find_layout(table: Table, axis: TimeAxis, options: ReadOptions) -> Layout:
         # The header states the unit, so a W among single letters is a quality code and no watt.
         letters = (name for name in cells if all(len(text) == 1 for text in cells[name]))
         kinds |= {name: "quality" for name in letters if kinds[name] == "selector"}
+    for name, texts in cells.items():
+        is_open = name not in chosen and f"columns.{name}" not in settings
+        if is_open and _holds_remarks(axis, name, kinds[name], texts):
+            kinds[name] = "text"
+            unused[name] = ""
     values, selectors, qualities = (
         [name for name in cells if kinds[name] == kind] for kind in ("value", "selector", "quality")
     )
@@ -107,6 +113,8 @@ def find_layout(table: Table, axis: TimeAxis, options: ReadOptions) -> Layout:
         if all(map(str.isdecimal, cells[name]))
         and not (words.units_in(name) or words.role_in(name))
     ]
+    # pandas writes ids as 1.0 if the column has ever had a gap.
+    integers += [name for name in values if name in words.HOME_ID and values[1:]]
     # The member table recognises metering points under any column name.
     known = [
         name
@@ -117,6 +125,7 @@ def find_layout(table: Table, axis: TimeAxis, options: ReadOptions) -> Layout:
     if not {"meter_column", "duplicates"} & settings.keys():
         _check_repeated_times(axis, [*selectors, *filter(None, [meter])], others)
     values = [name for name in values if name != meter]
+    unused.pop(meter, None)
     if not values:
         raise reject(
             table,
@@ -158,6 +167,7 @@ def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[st
         if name in words.STATUS:
             return "quality"
         is_named = name in words.IDENTIFIER or name in words.METERING_POINT
+        is_named |= name in words.HOME_ID and name.casefold().endswith("id")
         return "id" if is_named or min(map(len, texts)) > 9 else "value"
     if name in words.STATUS or all(len(text) > 1 and words.quality_of(text) for text in texts):
         return "quality"
@@ -169,6 +179,15 @@ def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[st
     is_tariff = len(texts) > 1 and all(text in words.TARIFF for text in texts)
     is_other = any(text in words.OTHER_QUANTITY for text in texts)
     return "selector" if any(directions) or any(units) or is_tariff or is_other else "text"
+
+
+def _holds_remarks(axis: TimeAxis, name: str, kind: str, texts: Sequence[str]) -> bool:
+    """Test whether a column has free text, in which "PV cleaned" states no direction."""
+    if kind != "selector":
+        return kind != "quality" and NOTES.fullmatch(name) is not None
+    is_sparse = axis.data.text(name).test(bool).mean() < REPEATED_SHARE
+    is_free = NOTES.fullmatch(name) and not all(map(words.role_in, texts))
+    return bool(is_sparse or is_free) and any(map(words.owner_in, texts))
 
 
 def _find_second_table(table: Table, axis: TimeAxis) -> dict[str, str]:

@@ -10,6 +10,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.detection import redundancy, roles
 from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.appliances import check_appliances
 from gridpact.energy.metering.detection.channels import read_channels
 from gridpact.energy.metering.detection.day_rows import UnpivotedTable, has_day_rows
 from gridpact.energy.metering.detection.daylight_saving import choose_clock
@@ -79,11 +80,14 @@ def build_question(
 ) -> AmbiguousFormatError:
     """Return the error that lists a table's interpretations with their options."""
     lines = [f"{question}; choose an interpretation:"]
-    lines += [f"{n}. {_describe(choice)}" for n, choice in enumerate(interpretations, start=1)]
+    lines += [
+        f"{n}. {describe_answer(choice)}" for n, choice in enumerate(interpretations, start=1)
+    ]
     return AmbiguousFormatError(Problem(table.name, "\n  ".join(lines)), interpretations)
 
 
-def _describe(interpretation: Interpretation) -> str:
+def describe_answer(interpretation: Interpretation) -> str:
+    """Return an answer with its energy and its options."""
     flags = " ".join(
         f"--set {shlex.quote(f'{key}={value}')}" for key, value in interpretation.settings.items()
     )
@@ -119,6 +123,8 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     roles.read_names(channels, layout, options)
     redundancy.discard_parts(channels)
     redundancy.discard_power_beside_energy(channels)
+    if not (options.meter_of or "households" in settings or roles.names_both_directions(channels)):
+        check_appliances(channels)
     redundancy.resolve_registers(channels, axis.interval_s, settings)
     redundancy.discard_solar_sums(channels)
     if roles.names_both_directions(channels):

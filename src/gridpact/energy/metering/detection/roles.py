@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 OUTGOING = frozenset({Role.EXPORT, Role.GENERATION, Role.SURPLUS})
 NAMES_SHOWN = 3
+STANDBY_SHARE = 0.02
 _POINT = re.compile(r"\b[A-Z]{2}\d{11}\w{20}\b")
 _ANSWERS = {
     Role.IMPORT: Message("energy drawn from the grid"),
@@ -85,8 +86,9 @@ def list_answers(channel: Channel) -> dict[Message, dict[str, str]]:
 def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions) -> None:
     """Set each channel's owner and role from the user's settings and from the channel's name."""
     settings = _column_settings(options.settings)
+    is_one_home = options.settings.get("households") == "one"
     for channel in channels:
-        channel.owner = "" if layout.meter else words.owner_in(channel.name)
+        channel.owner = "" if layout.meter or is_one_home else words.owner_in(channel.name)
         channel.role = words.role_in(" ".join(channel.where.values())) or words.role_in(
             channel.text
         )
@@ -204,6 +206,9 @@ def _describe_identifier(channel: Channel) -> str:
     if channel.trend == "constant" and mean >= 10_000 and mean.is_integer():
         return "the same number in every row"
     counts_rows = channel.trend == "register" and channel.rise == channel.readings - 1
+    # The index of pandas skips the rows that were filtered out, and may restart with each meter.
+    if re.fullmatch("Unnamed: 0|column 1|level_0", channel.column) and channel.rise.is_integer():
+        counts_rows |= channel.trend != "varying"
     return "a row number" if counts_rows else ""
 
 
@@ -219,7 +224,7 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
     groups = by_owner(channels)
     # A member table states each metering point's direction, so the caller needs no question.
     can_defer = options.meter_of is not None
-    from_name = False
+    from_name = not can_defer and _assign_plants(table, in_use(channels))
     for group in groups.values():
         for channel in group:
             if channel.negative and channel.role in OUTGOING and not channel.positive:
@@ -250,12 +255,29 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
         question = Message(
             "{columns} has energy only by day, like a PV plant", columns=list_names(doubtful)
         )
-        # Beside a single other column, the plant may be behind that home's meter.
-        gross = [Role.GENERATION] if len(in_use(channels)) == len(doubtful) + 1 else []
+        # The plant may be behind the meter of a single other column, or of one in another file.
+        others = sum(channel.amount > 0 for channel in in_use(channels)) - len(doubtful)
+        gross = [Role.GENERATION] if others <= 1 else []
         raise ask_role(question, doubtful, Role.EXPORT, Role.IMPORT, *gross)
     for group in groups.values():
         _settle_gross_and_net(group)
     return from_name
+
+
+def _assign_plants(table: Table, channels: Sequence[Channel]) -> bool:
+    """Give the columns of a table such as pv.csv the role in its name, if all follow the sun."""
+    # A sheet's title is more specific than its workbook's name.
+    title = table.name.removeprefix(table.path.name) or table.path.stem
+    role = words.role_in(title)
+    curves = [channel for channel in channels if channel.amount]  # Some homes have no plant.
+    if role not in OUTGOING or not curves or any(c.role or c.text in words.NET for c in channels):
+        return False
+    # An inverter draws a little at night. More than that is a home's import.
+    if not all(c.may_be_solar and c.negative < STANDBY_SHARE * c.positive for c in curves):
+        return False
+    for channel in channels:
+        channel.role = role
+    return True
 
 
 def _resolve_sign(channel: Channel) -> None:

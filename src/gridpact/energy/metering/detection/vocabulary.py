@@ -13,6 +13,13 @@ Unit = Literal["wh", "kwh", "mwh", "w", "kw"]
 Quality = Literal["measured", "substitute", "provisional", "missing"]
 _HUMP = re.compile(r"(?<=[a-z]{2})(?=[A-Z][a-z])")
 
+_BREAK = r"(?:[-\u00ad\u2010]\s*|\r?\n)?"
+_LONG_WORDS = (
+    "einspeisung einspeise rückspeisung lieferung überschuss erzeugung verbrauch bezug leistung "
+    "zählpunkt zählerstand bezeichnung nummer consumption generation production import export"
+)
+_BROKEN_WORD = re.compile("|".join(map(_BREAK.join, _LONG_WORDS.split())), re.IGNORECASE)
+
 
 class Words:
     """A set of words, given as a regular expression that ignores case and underscores.
@@ -25,7 +32,7 @@ class Words:
         words = re.compile(pattern, re.IGNORECASE)
 
         def occurs_in(text: str) -> bool:
-            text = _separate(text)
+            text = separate_words(text)
             return bool(words.search(text) or (camel_case and words.search(_HUMP.sub(" ", text))))
 
         # The daily files of a month ask about the same column names again and again.
@@ -37,16 +44,23 @@ class Words:
 
     def find(self, text: str) -> tuple[str, ...]:
         """Return every word that contains a match, in lower case."""
-        return tuple(self._whole_words.findall(_separate(text).casefold()))
+        return tuple(self._whole_words.findall(separate_words(text).casefold()))
 
     def remove(self, text: str) -> str:
         """Remove every word that contains a match."""
         # The search is much faster than the substitution, which backtracks within each word.
-        return self._whole_words.sub(" ", _separate(text)) if text in self else _separate(text)
+        return (
+            self._whole_words.sub(" ", separate_words(text))
+            if text in self
+            else separate_words(text)
+        )
 
 
-def _separate(text: str) -> str:
-    return normalize("NFC", text).replace("_", " ")
+@lru_cache(maxsize=4096)
+def separate_words(text: str) -> str:
+    """Put spaces between a name's words, and join keywords such as "Ein-speisung"."""
+    text = _BROKEN_WORD.sub(lambda word: re.sub(_BREAK, "", word[0]), normalize("NFC", text))
+    return re.sub(r"_|(?<=\w\w)-\s*\n|\r?\n", " ", text)
 
 
 EXPORT = Words(
@@ -107,6 +121,8 @@ OTHER_QUANTITY = Words(
     r"|\bm3\b|m³|\bsoc\b|cos ?phi|frequen|forecast|prognose|post.?code|\bplz\b|\bmaxim|spitze"
     r"|\b(?:max|min)\b\W*(?:k?w\b|power|leistung|demand|$)(?<=.{5})|interval|\bdauer|duration"
     r"|w ?/ ?m[²2]|\bm/s\b|km/h|\bhpa\b|\bdegrees\b|strahlung|radiation|irradian|humidity|rainfall"
+    r"|wind ?(?:speed|dir|bearing)|pressure|dew ?point|precip|cloud ?cover|(?:lat|long)itude"
+    r"|^(?:g[bdr]?\([ihn]\)|h sun|t2m|ws10m|[gd]hi|dni|(?:is )?(?:weekend|holiday)|day ?of ?\w+)$"
     r"|^(?:hora|hour|stunde|year|jahr|month|monat|week|woche|weekday|minutes?)$",
     camel_case=True,
 )
@@ -119,6 +135,14 @@ IDENTIFIER = Words(
     r"n(?:ummer|umber|úmero|uméro)|serial|kunde|customer|account|konto|vertrag"
     r"|\b(?:id|nr|no)\b(?!\.? \d)"  # The column "Meter no. 2" holds that meter's values.
     r"|^(?:anlage|meter|z(?:ä|ae)hler|name|member|mitglied|household|home|haushalt)$"
+)
+HOME = r"(?:house(?:hold)?|home|building|dwelling|apartment|apt|flat|haus(?:halt)?|user|site)"
+HOME_ID = Words(rf"^(?:{HOME}|data|meter|device) ?id$|^{HOME}$")
+WHOLE_HOME = Words(r"aggregate|\bmains?\b|whole|\bglobal active|^use\b|^p$", camel_case=True)
+APPLIANCE = Words(
+    r"appliance|sub.?meter|circuit|fridge|refrigerator|freezer|washer|washing|dryer|microwave"
+    r"|kettle|furnace|kitchen|\b(?:oven|stove|lights|lighting|tv|hvac|plugs?|sockets?)\d*\b"
+    r"|kühlschrank|waschmaschine|geschirrspüler|trockner"
 )
 STATUS = Words(
     r"status|\bflag|qualit|kwalit|kvalit|calidad|laatu|valid|obtenci|\bestado|^mm\b|ersatzwert"
@@ -157,7 +181,7 @@ _QUALITIES: dict[Quality, str] = {
     "missing": "missing|fehlt|fehlend|kein wert|no data|geen gegevens",
 }
 _QUALITY_OF = {code: quality for quality, codes in _QUALITIES.items() for code in codes.split("|")}
-NO_VALUE = frozenset({"", "nan", "na", "n/a", "#n/a", "#nv", "null", "none", "-", "--"})
+NO_VALUE = frozenset({"", "nan", "na", "n/a", "#n/a", "#nv", "null", "none", "-", "--", "?"})
 """Placeholders for a missing reading, in lower case."""
 ID_LENGTH_MAX = 42
 _TRANSLITERATION = str.maketrans(
