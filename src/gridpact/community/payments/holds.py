@@ -12,6 +12,7 @@ from gridpact.community.banking.sepa_rules import Order, locate
 from gridpact.community.database.bank import PENDING, select_refunds
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.reminders import select_reminders
+from gridpact.community.members import reversals
 from gridpact.community.office import command_line
 from gridpact.community.payments.bad_debts import describe_bad_debts
 from gridpact.community.payments.balances import (
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 PAYOUT_HELD = "payout_held"
+MANDATE_UNCONFIRMED = "mandate_unconfirmed"
 
 
 def find_suggested_members(books: Reconciliation) -> dict[str, str]:
@@ -130,6 +132,32 @@ def hold_for_gaps(
             problems.append(Problem(locate(order.item), text, "debit_in_statement_gap"))
         else:
             ready.append(order)
+    return ready, problems
+
+
+def hold_for_restored_mandates(
+    office: Office, transactions: Sequence[Transaction]
+) -> tuple[list[Transaction], list[Problem]]:
+    """Leave out the debits under a mandate that a table has brought back, until it is confirmed."""
+    doubts = reversals.list_doubts(office.folder)
+    owners = read_owners(office)
+    ready, problems = [], []
+    for entry in transactions:
+        doubt = doubts.get((owners[entry.item.reference], reversals.MANDATE), [])
+        # With the same day of signature, only the reference of a valid mandate has gone back.
+        valid = {span.first_day for change in doubt[-1:] for span in change.expected or ()}
+        if doubt and entry.sequence and entry.batch_item.signed not in valid:
+            question = reversals.name_question(doubt[-1])
+            text = Message(
+                "The amount is not debited, because its mandate was ended or replaced. {remedy}",
+                remedy=Message(
+                    "If the mandate is valid again, run `{command}`.",
+                    command=command_line("answer", office.folder, question, "leave"),
+                ).in_browser(Message("Answer the question about it in the to-do list.")),
+            )
+            problems.append(Problem(locate(entry.item), text, MANDATE_UNCONFIRMED))
+        else:
+            ready.append(entry)
     return ready, problems
 
 

@@ -40,6 +40,7 @@ from gridpact.community.payments.debit_history import DebitHistory
 from gridpact.community.payments.end_to_end_ids import EndToEndIds, derive_batch_id
 from gridpact.community.payments.holds import (
     hold_for_gaps,
+    hold_for_restored_mandates,
     hold_for_unmatched,
     hold_for_unrecorded,
     hold_payouts_to_debtors,
@@ -78,7 +79,7 @@ def plan_files(
 
     Args:
         with_held: whether to include the members who have arrears, an unmatched bank entry,
-            an unrecorded booking or a debit that may be in a missing statement.
+            an unrecorded booking, a doubtful mandate or a debit that may be in a missing statement.
     Raises:
         InputError: the community's own data are wrong.
     """
@@ -115,6 +116,9 @@ def plan_files(
     transactions, rejected = schedule(community, orders, now.date(), RETRIES)
     check_community(community, transactions)
     problems = rejected + problems
+    if not with_held:
+        transactions, unconfirmed = hold_for_restored_mandates(office, transactions)
+        problems += unconfirmed
     if office.settings.payout_after_collection:
         # The repetition of a debit that was not executed is a retry, which nobody waits for.
         repeated = {

@@ -17,9 +17,11 @@ from tests.support.sepa_office import (
 
 from gridpact import Community
 from gridpact.community.actions.billing.issuance.close import close
+from gridpact.community.actions.execution import require_no_warnings
 from gridpact.community.actions.members.edits import ImportMembers
-from gridpact.community.actions.payments.bank import BookPayments
+from gridpact.community.actions.payments.bank import BookPayments, CreateBankFiles
 from gridpact.community.actions.payments.returns import EnterReturnReason
+from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.versions import read_version
@@ -93,7 +95,7 @@ def test_a_debit_of_version_0_2_has_the_creditor_of_its_file_or_invoice(june, ha
 
 def test_a_new_mandate_gets_a_new_reference_once_the_old_one_was_debited(june):
     edit_members(june, ("M-1;10.01.2026", ";09.01.2026"))
-    edit_members(june, ("M-1", ""))
+    edit_members(june, ("M-1;10.01.2026", ";08.01.2026"))
     assert collect_june(june).texts("MndtId") == ["1", "M-3"]
     for _ in range(2):
         edit_members(june, ("M-1", ""), NEW_MANDATE)
@@ -223,3 +225,26 @@ def test_only_an_unknown_reason_is_replaced_and_only_by_a_known_one(june, given,
     with pytest.raises(InputError):
         Community(june.folder).apply(EnterReturnReason(entry or label, answer))
     assert read_version(june.folder) == before
+
+
+@pytest.mark.parametrize("is_valid", [True, False])
+def test_a_mandate_that_an_old_table_brings_back_waits_for_the_answer(june, tmp_path, is_valid):
+    def enter(table):
+        path = tmp_path / "table.csv"
+        path.write_text(table, "utf-8")
+        Community(june.folder).apply(ImportMembers(path))
+
+    ended = TABLE.replace("M-1;10.01.2026", ";")
+    enter(ended)
+    enter(TABLE)
+    require_no_warnings(CreateBankFiles().plan(june, date(2026, 7, 3)), "--strict")
+    run = Run(june, 7, 3)
+    assert run.texts("DbtrAcct/Id/IBAN") == [BEN_IBAN]
+    assert run.codes == ["mandate_unconfirmed"]
+    assert run.entries("payout")
+    if is_valid:
+        Community(june.folder).apply(LeaveAsItIs("table:mandate:m1"))
+    else:
+        enter(ended)
+    run = Run(june, 7, 4)
+    assert (run.texts("DbtrAcct/Id/IBAN"), run.codes) == ([ADA_IBAN] if is_valid else [], [])

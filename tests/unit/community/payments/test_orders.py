@@ -71,7 +71,7 @@ def test_an_invoice_that_asks_for_a_transfer_is_not_debited(june):
     collect_june(june)
     edit_members(june, ("M-3;11.01.2026", ";"))
     close_month(june, 7)
-    edit_members(june)
+    edit_members(june, ("M-3;11.01.2026", "M-4;03.08.2026"))
     assert Run(june, 8, 3).texts("DbtrAcct/Id/IBAN") == [ADA_IBAN]
 
 

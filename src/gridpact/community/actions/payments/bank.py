@@ -43,6 +43,7 @@ from gridpact.community.payments.cash import (
 )
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
 from gridpact.community.payments.double_payments import check_double_payments
+from gridpact.community.payments.holds import MANDATE_UNCONFIRMED
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.payments.ledger_balances import check_balances, check_manual_bookings
 from gridpact.community.payments.orders import PAYOUT_ORDER, explain_erased_member
@@ -362,6 +363,8 @@ def list_left_out(problems: Iterable[Problem]) -> list[Finding]:
         # Payouts wait for the debits every month, because the settings ask for that.
         if problem.where_source == PAYOUT_ORDER:
             findings += list_findings("payment_left_out", Level.NOTE, [problem])
+        elif problem.code == MANDATE_UNCONFIRMED:
+            findings += make_advisory(list_findings(problem.code, Level.WARNING, [problem]))
         else:
             findings += list_findings(problem.code or "payment_left_out", Level.WARNING, [problem])
     return findings
