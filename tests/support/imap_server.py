@@ -87,7 +87,7 @@ class ImapServer:
         lines = (f"{user}:{{PLAIN}}{PASSWORD}\n" for user in users)
         (root / "passwords").write_text("".join(lines), "utf-8")
         (root / "passwords").chmod(0o644)
-        self.certificate.write_bytes(_make_certificate())
+        self.certificate.write_bytes(make_certificate())
         names = {"user": account.pw_name, "group": grp.getgrgid(account.pw_gid).gr_name}
         text = CONFIGURATION.format(root=root, host=HOST, port=self.port, **names)
         if subprocess.check_output([self._program, "--version"]) >= b"2.4":
@@ -154,7 +154,7 @@ def run_imap_server(*users):
             server.stop()
 
 
-def _make_certificate():
+def make_certificate():
     key, now = ec.generate_private_key(ec.SECP256R1()), read_system_time()
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "IMAP server of a test")])
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1)

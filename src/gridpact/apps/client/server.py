@@ -12,6 +12,7 @@ from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.core.codec import CodecError, Name, WireType, decode
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Verdict
+from gridpact.node.client.tls import create_tls_context
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -69,7 +70,9 @@ class Server:
         import httpx
 
         self.address = address
-        self._client = httpx.AsyncClient(base_url=address, timeout=TIMEOUT_S)
+        self._client = httpx.AsyncClient(
+            base_url=address, timeout=TIMEOUT_S, verify=create_tls_context()
+        )
 
     async def __aenter__(self) -> Self:
         """Return the client; the connection is opened by the first request."""

@@ -1,1 +1,4 @@
-"""Submission of transactions, to a running validator, an idle ledger or a parent chain."""
+"""Submission of transactions, to a running validator, an idle ledger or a parent chain.
+
+It also has the certificates that HTTPS clients trust.
+"""

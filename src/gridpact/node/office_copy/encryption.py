@@ -60,6 +60,16 @@ class Reference(Wire, frozen=True):
     """Hash of the content, by which the next copy recognises it as unchanged."""
 
 
+class Journal(Protocol):
+    """A record of the parts that an unfinished copy has stored."""
+
+    parts: dict[bytes, Reference]
+    """The parts of earlier attempts, by their digests."""
+
+    def add(self, part: Reference) -> None:
+        """Record the part that was written last."""
+
+
 class Piece(Wire, frozen=True):
     """An entry of the index. A file's pieces follow each other in order."""
 
@@ -97,6 +107,7 @@ class CopyWriter:
         key: SigningKey,
         last: Head | None,
         reader: SigningKey | None = None,
+        journal: Journal | None = None,
     ) -> None:
         """Read the last copy's index.
 
@@ -104,7 +115,7 @@ class CopyWriter:
             reader: a key that opens the last copy. Without one, nothing of a copy that another
                 key has made is reused.
         """
-        self._store, self._key = store, key
+        self._store, self._key, self._journal = store, key, journal
         self._pages: dict[bytes, Reference] = {}
         self._earlier: dict[str, list[Piece]] = {}
         self._files: dict[str, list[Piece]] = {}
@@ -173,6 +184,9 @@ class CopyWriter:
         return self._write(content, [page.id for page in pages], sha256(content))
 
     def _write(self, content: bytes, children: list[bytes], digest: bytes) -> Reference:
+        part = self._journal.parts.get(digest) if self._journal else None
+        if part is not None and part.id.hex() in self._stored:
+            return part
         key = sodium.crypto_secretstream_xchacha20poly1305_keygen()
         state = sodium.crypto_secretstream_xchacha20poly1305_state()
         header = sodium.crypto_secretstream_xchacha20poly1305_init_push(state, key)
@@ -181,7 +195,10 @@ class CopyWriter:
             encode(Part(children, header + message)), is_index=bool(children)
         )
         self._stored.add(part_id.hex())
-        return Reference(part_id, key, digest)
+        part = Reference(part_id, key, digest)
+        if self._journal:
+            self._journal.add(part)
+        return part
 
 
 def read_copy(

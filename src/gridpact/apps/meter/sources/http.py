@@ -13,6 +13,7 @@ from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import SourceError
+from gridpact.node.client.tls import create_tls_context
 
 TIMEOUT_S = 10.0
 
@@ -31,7 +32,7 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
 
         finder = RegisterFinder(self)
         try:
-            async with httpx.AsyncClient(timeout=TIMEOUT_S) as client:
+            async with httpx.AsyncClient(timeout=TIMEOUT_S, verify=create_tls_context()) as client:
                 while True:
                     with preserve_cancellation():
                         response = await client.get(self.url)

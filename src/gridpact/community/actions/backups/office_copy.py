@@ -200,8 +200,13 @@ def check_choice(folder: Path, target: Target) -> list[Finding]:
     if path.is_relative_to(folder.resolve()):
         text = Message("Choose a folder outside the community's own folder.")
         raise build_stop("target_invalid", [Problem("target", text)])
+    return check_disk(folder, path)
+
+
+def check_disk(folder: Path, target: Path) -> list[Finding]:
+    """Warn if the place for a copy or for backups is on the community's own file system."""
     text = Message("The target is on the same disk as the community, and would be lost with it.")
-    is_same_disk = _find_disk(path) == _find_disk(folder.resolve())
+    is_same_disk = _find_disk(target.resolve()) == _find_disk(folder.resolve())
     return list_findings("target_on_same_disk", Level.WARNING, [text] if is_same_disk else [])
 
 

@@ -26,7 +26,7 @@ from gridpact.community.actions.requests import log_event
 from gridpact.community.backups.restore import MARK, confirm_restore, mark_as_backup, read_restore
 from gridpact.community.backups.targets.local_state import Choice
 from gridpact.community.backups.targets.store import TargetStore, connect, is_copy_folder
-from gridpact.community.backups.targets.types import Storage, Target, TargetError
+from gridpact.community.backups.targets.types import LONG_PAUSES_S, Storage, Target, TargetError
 from gridpact.community.billing.run_log import stop_runs
 from gridpact.community.creation import require_empty
 from gridpact.community.database.batches import select_batches
@@ -262,7 +262,7 @@ def _open_source(target: Target) -> Iterator[tuple[Target, Storage, list[str]]]:
     if is_copy_folder(name):
         target = Target(parent or "/", target.user, target.password)
     try:
-        with connect(target) as storage:
+        with connect(target, LONG_PAUSES_S) as storage:
             names = [name] if is_copy_folder(name) else storage.list_names("") or []
             if not (names := sorted(filter(is_copy_folder, names))):
                 text = Message(

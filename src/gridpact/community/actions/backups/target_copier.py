@@ -15,16 +15,27 @@ from gridpact.community.actions.backups.records import RECOVERY, is_kept, stamp_
 from gridpact.community.actions.backups.snapshots import has_lost_changes, write_snapshot
 from gridpact.community.actions.types import compute_digest
 from gridpact.community.backups.restore import MARK
+from gridpact.community.backups.targets.journal import JOURNAL, UploadJournal
 from gridpact.community.backups.targets.local_state import (
     CHOICE,
     FOLDER,
+    PAUSE,
     Choice,
     open_local_store,
     read_choice,
     read_failure,
+    read_pause,
     save_failure,
+    start_pause,
 )
 from gridpact.community.backups.targets.store import TargetStore, connect, name_folder, name_head
+from gridpact.community.backups.targets.types import (
+    LONG_PAUSES_S,
+    BusyError,
+    FullError,
+    LoginError,
+    TargetError,
+)
 from gridpact.community.folder_lock import is_locked
 from gridpact.community.office import is_moving
 from gridpact.community.views.backups.office_copy import (
@@ -96,6 +107,7 @@ def attach_target(folder: Path, choice: Choice, heads: Sequence[SignedHead] = ()
             _store_heads(store, heads)
             store.write_state(SEALED, LastCopyNote([heads[-1].position], "", "", {}, 0))
         store.write_state(CHOICE, choice)
+        (store.folder / PAUSE).unlink(missing_ok=True)
 
 
 def detach_target(folder: Path) -> None:
@@ -113,33 +125,57 @@ def _clear(store: CopyStore) -> None:
 
 def update_target(
     folder: Path, *, is_decided: bool = False, checks: bool = False, basis: Basis | None = None
-) -> None:
-    """Copy the folder's changes to its target, if it has one. A failure is recorded, not raised.
+) -> Exception | None:
+    """Copy the folder's changes to its target, if it has one. A failure is recorded and returned.
 
     Once a day, this also deletes expired generations and checks what the target holds.
 
     Args:
         is_decided: whether a person has chosen these records in place of any others.
-        checks: whether to check the target now, even if nothing has changed.
+        checks: whether to check the target now, even without a change or after a rejected login.
     """
     if read_choice(folder) is None or (folder / MARK).exists() or is_moving(folder):
-        return
+        return None
     try:
         with CopyStore(folder, b"", FOLDER).lock():
             choice, checks = read_choice(folder), checks or is_decided
+            if not checks and (pause := read_pause(folder)) and pause.is_login_rejected:
+                return None
+            (folder / FOLDER / PAUSE).unlink(missing_ok=True)
             if choice and _update(folder, choice, basis, is_decided=is_decided, checks=checks):
                 save_failure(folder, None)
     except (GridpactError, OSError) as error:
         reason = error.args[0] if error.args else None
         with suppress(GridpactError, OSError):  # This computer's own disk may be full.
             save_failure(folder, reason if isinstance(reason, Message) else verbatim(str(error)))
+            if isinstance(error, BusyError | LoginError):
+                start_pause(folder, error)
+        return error
+    return None
+
+
+def update_with_retries(folder: Path) -> None:
+    """Check and update the target, and wait for a busy server. The caller must hold no lock."""
+    error = update_target(folder, checks=True)
+    for pause_s in LONG_PAUSES_S:
+        if not isinstance(error, BusyError) or error.retry_after_s > sum(LONG_PAUSES_S):
+            return
+        time.sleep(max(pause_s, error.retry_after_s))
+        error = update_target(folder)
 
 
 @contextmanager
-def _open_target(folder: Path, choice: Choice) -> Iterator[tuple[CopyStore, TargetStore]]:
-    store, name = open_local_store(folder, choice), name_folder(choice.identity)
+def _open_target(store: CopyStore, choice: Choice) -> Iterator[tuple[TargetStore, UploadJournal]]:
+    name = name_folder(choice.identity)
     with connect(choice.target) as storage, closing(TargetStore(storage, name, store)) as remote:
-        yield store, remote
+        journal = UploadJournal(store, remote)
+        try:
+            yield remote, journal
+        except GridpactError as error:
+            # With a full target or a damaged folder, outdated parts would only pile up.
+            if isinstance(error, FullError) or not isinstance(error, TargetError):
+                journal.discard()
+            raise
 
 
 def _update(
@@ -152,9 +188,11 @@ def _update(
         store.drop_sealing()  # Later changes must not hide that the folder has diverged.
         note = None
     if last is not None and note is None and not is_decided:
+        (store.folder / JOURNAL).unlink(missing_ok=True)
         return True
     is_daily = store.read_state(CHECKED, str) != str(read_today())
-    checks = checks or is_daily or read_failure(folder) is not None
+    is_unfinished = read_failure(folder) is not None or (store.folder / JOURNAL).exists()
+    checks = checks or is_daily or is_unfinished
     is_same = False
     if last is not None and note is not None and note.heads[0] == last.position:
         with suppress(FileNotFoundError):
@@ -164,7 +202,7 @@ def _update(
             )
     if is_same and not checks:
         return True
-    with _open_target(folder, choice) as (_, remote):
+    with _open_target(store, choice) as (remote, journal):
         names = remote.list_heads()
         if note is not None and (last is None or note.heads[0] != last.position):
             names = _settle_last_attempt(store, remote, names, note)
@@ -175,7 +213,8 @@ def _update(
         if checks or not is_present:
             remote.scan_parts()
             if is_present or not names:  # A full target gets its space back first.
-                _prune(store, remote, names)
+                names = _prune(store, remote, names, journal)
+                remote.repeat_deletions()
             if is_daily:
                 _verify_sample(remote)
         else:
@@ -185,11 +224,12 @@ def _update(
             save_failure(folder, Message("A part of it is missing or damaged."))
         if is_daily:
             store.write_state(CHECKED, str(read_today()))
-        if is_same and is_present and is_complete and not is_decided:
-            return True
-        if is_written := _write_copy(folder, store, remote, basis, is_decided=is_decided):
-            _prune(store, remote, names)
-        return is_written
+        is_current = is_same and is_present and is_complete and not is_decided
+        if not (is_current or _write_copy(store, remote, journal, basis, is_decided=is_decided)):
+            return False
+        journal.discard()
+        _prune(store, remote, names, journal)
+        return True
 
 
 def _settle_last_attempt(
@@ -234,13 +274,21 @@ def _store_heads(store: CopyStore, heads: Sequence[SignedHead]) -> None:
 
 
 def _write_copy(
-    folder: Path, store: CopyStore, remote: TargetStore, basis: Basis | None, *, is_decided: bool
+    store: CopyStore,
+    remote: TargetStore,
+    journal: UploadJournal,
+    basis: Basis | None,
+    *,
+    is_decided: bool,
 ) -> bool:
     """Add a generation; return False if the folder keeps changing."""
+    folder = store.folder.parent
     last, note = store.read_head(), store.read_sealing()
     recovery, office_key = _read_recovery(folder, None if last is None else last.head)
     key, reader = _choose_keys(store, None if last is None else last.head, office_key)
-    writer = CopyWriter(remote, key, *(basis or (None if last is None else last.head, reader)))
+    previous = basis or (None if last is None else last.head, reader)
+    writer = CopyWriter(remote, key, *previous, journal)
+    journal.begin()
     if (snapshot := write_snapshot(folder, store, writer, is_kept, is_decided=is_decided)) is None:
         return False
     if _read_recovery(folder, None if last is None else last.head)[0] != recovery:
@@ -296,13 +344,18 @@ def _read_recovery(folder: Path, last: Head | None) -> tuple[bytes, bytes]:
         return last.recovery_file, last.readers[1][0]  # The snapshot reports the damage.
 
 
-def _prune(store: CopyStore, remote: TargetStore, names: Sequence[str]) -> None:
-    """Delete the heads and parts of no generation that is kept."""
+def _prune(
+    store: CopyStore, remote: TargetStore, names: Sequence[str], journal: UploadJournal
+) -> list[str]:
+    """Delete all but the kept generations and the journal's parts; return the remaining heads."""
     if store.list_expired():
         store.sweep()
     heads = store.list_heads()
-    remote.delete_heads(set(names) - {name_head(signed.position) for signed in heads})
-    remote.delete_parts(remote.stored - _list_parts(remote, heads))
+    kept = {name_head(signed.position) for signed in heads}
+    resumable = {part.id.hex() for part in journal.parts.values()}
+    remote.delete_heads(set(names) - kept)
+    remote.delete_parts(remote.stored - _list_parts(remote, heads) - resumable)
+    return [name for name in names if name in kept]
 
 
 def _verify_sample(remote: TargetStore) -> None:
@@ -331,7 +384,7 @@ def follow_target(folder: Path) -> Iterator[None]:
             started_s = time.thread_time()
             try:
                 # A copy of half a close would be sent again a moment later.
-                if read_choice(folder) is not None and not is_locked(folder):
+                if read_choice(folder) and not is_locked(folder) and not read_pause(folder):
                     update_target(folder)
             except Exception:  # noqa: BLE001 - an unattended program tries again
                 _log.exception("copy not made")

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from gridpact.community.backups.targets.types import TargetError
+from gridpact.community.backups.targets.types import FullError, TargetError
 from gridpact.core.files import OWNER_ONLY, PARTIAL, beside, sync_folder, write_durably
 from gridpact.core.text.translation import Message
 
@@ -71,8 +71,8 @@ class FolderStorage:
             yield
         except OSError as error:
             if error.errno in {errno.ENOSPC, errno.EDQUOT}:
-                text = Message("The target is full. Free some space there.")
-            elif error.errno == errno.ENOENT:
+                raise FullError(Message("The target is full. Free some space there.")) from error
+            if error.errno == errno.ENOENT:
                 text = Message("The folder is missing. Attach its disk, or choose another one.")
             else:
                 text = Message(

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import time
+from datetime import date
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import msgspec
 
-from gridpact.community.backups.targets.types import Target
+from gridpact.community.backups.targets.types import BusyError, LoginError, Target
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import sync_folder
 from gridpact.core.text.stored_messages import decode_message, encode_message
@@ -19,6 +20,9 @@ from gridpact.node.office_copy.store import CopyStore
 FOLDER = "target-copy"
 """Folder with the target's address and login, the copy's key, its heads and its index."""
 CHOICE, FAILURE = "target.json", "failure.json"
+PAUSE, UNDELETED = "pause.json", "undeleted.json"
+LOGIN_PAUSE_S, BUSY_PAUSE_MAX_S, PAUSE_MAX_S = 300, 300, 3600
+"""Nextcloud blocks an address after ten failed logins in 30 minutes; these pauses allow four."""
 
 
 class Choice(msgspec.Struct, frozen=True):
@@ -35,6 +39,14 @@ class Failure(NamedTuple):
     since_s: int
     """Wall clock time of the first of the failed attempts."""
     reason: Message
+
+
+class Pause(NamedTuple):
+    """A span of wall clock time in which a server is left alone."""
+
+    start_s: int
+    length_s: int
+    is_login_rejected: bool
 
 
 def read_choice(folder: Path) -> Choice | None:
@@ -67,6 +79,29 @@ def save_failure(folder: Path, reason: Message | None) -> None:
     elif last is not None:
         (folder / FOLDER / FAILURE).unlink()
         sync_folder(folder / FOLDER)
+
+
+def read_pause(folder: Path) -> Pause | None:
+    """Return the pause that is running now, if any."""
+    pause = CopyStore(folder, b"", FOLDER).read_state(PAUSE, Pause)
+    return pause if pause and 0 <= time.time() - pause.start_s < pause.length_s else None
+
+
+def start_pause(folder: Path, error: BusyError | LoginError) -> None:
+    """Pause for as long as the failure has lasted, which doubles the pauses up to their limit."""
+    now_s, failure = int(time.time()), read_failure(folder)
+    length_s = now_s - failure.since_s if failure else 0
+    if isinstance(error, BusyError):
+        length_s = max(min(length_s, BUSY_PAUSE_MAX_S), error.retry_after_s)
+    else:
+        length_s = max(length_s, LOGIN_PAUSE_S)
+    pause = Pause(now_s, min(length_s, PAUSE_MAX_S), isinstance(error, LoginError))
+    CopyStore(folder, b"", FOLDER).write_state(PAUSE, pause)
+
+
+def read_undeleted(folder: Path) -> dict[str, date]:
+    """Return the paths that the target has failed to delete, with the deadline of each."""
+    return CopyStore(folder, b"", FOLDER).read_state(UNDELETED, dict[str, date]) or {}
 
 
 def read_target_status(folder: Path) -> CopyStatus | None:

@@ -1,25 +1,28 @@
 """A community's heads and parts on a target.
 
 Its folder there is `gridpact-ID`, with `heads/` and `parts/`. No file is ever rewritten: a head is
-added once its parts are durable, and is deleted before them.
+added once its parts are durable, and is deleted before them. A file that cannot be deleted is noted
+for a later attempt, and counts as absent.
 """
 
 from __future__ import annotations
 
 import re
 from collections import deque
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
+from datetime import date, timedelta
 from pathlib import Path
 from secrets import token_bytes, token_hex
 
 from gridpact.community.backups.targets.folder import FolderStorage
-from gridpact.community.backups.targets.types import Storage, Target, TargetError
+from gridpact.community.backups.targets.local_state import UNDELETED, read_undeleted
+from gridpact.community.backups.targets.types import BusyError, Storage, Target, TargetError
 from gridpact.core.codec import CodecError, decode, encode, sha256
 from gridpact.core.text.translation import Message
 from gridpact.node.office_copy.heads import Position, SignedHead
-from gridpact.node.office_copy.store import CopyStore
+from gridpact.node.office_copy.store import GENERATION_DAYS, CopyStore, read_today
 
 CONNECTIONS = 4
 _SHARDS = "0123456789abcdef"
@@ -29,13 +32,13 @@ _HEAD, _PART = re.compile(r"\d{10}-[0-9a-f]{32}"), re.compile(r"[0-9a-f]{64}")
 
 
 @contextmanager
-def connect(target: Target) -> Iterator[Storage]:
-    """Open a target."""
+def connect(target: Target, long_pauses_s: Sequence[float] = ()) -> Iterator[Storage]:
+    """Open a target. With long pauses, each request waits for a busy server."""
     storage: Storage
     if target.is_server:
         from gridpact.community.backups.targets.webdav import WebDavStorage  # slow to import
 
-        storage = WebDavStorage(target)
+        storage = WebDavStorage(target, long_pauses_s)
     else:
         storage = FolderStorage(Path(target.address))
     with closing(storage):
@@ -88,6 +91,12 @@ class TargetStore:
         """The parts that the target is taken to have."""
         self._name, self._pool = name, ThreadPoolExecutor(CONNECTIONS)
         self._tasks: deque[Future[None]] = deque()
+        self._undeleted = read_undeleted(cache.folder.parent) if cache else {}
+        self._failed: list[str] = []
+        """The paths that this connection has failed to delete."""
+        # An expired generation has had its 30 days already.
+        days = 0 if cache and cache.list_expired() else GENERATION_DAYS
+        self._deadline = read_today() + timedelta(days)
 
     def close(self) -> None:
         """Drop the transfers that have not begun, and wait for the others."""
@@ -101,7 +110,7 @@ class TargetStore:
     def list_heads(self) -> list[str]:
         """Return the names of the heads, the oldest first."""
         # Creating the folder would put the copy on this computer's disk if the other is unplugged.
-        if (names := self._storage.list_names(f"{self._name}/heads")) is None:
+        if (names := self._list_names(f"{self._name}/heads")) is None:
             raise TargetError(
                 Message(
                     "The target's folder cannot be found. Attach its disk, or set the target again."
@@ -128,14 +137,13 @@ class TargetStore:
 
     def delete_heads(self, names: Iterable[str]) -> None:
         """Delete heads, without which nobody can decrypt their own parts."""
-        for name in names:
-            self._storage.delete(f"{self._name}/heads/{name}")
+        self._delete([f"{self._name}/heads/{name}" for name in names])
 
     def scan_parts(self) -> None:
         """Ask the target which parts it has."""
         self.stored = set()
         for folder in (f"{self._name}/parts/{shard}" for shard in _SHARDS):
-            if (names := self._storage.list_names(folder)) is None:
+            if (names := self._list_names(folder)) is None:
                 # The community's own folder is not created, in case its disk was just unplugged.
                 self._storage.make_folder(f"{self._name}/parts")
                 self._storage.make_folder(folder)
@@ -143,15 +151,22 @@ class TargetStore:
 
     def verify_parts(self, names: Collection[str]) -> None:
         """Read these parts back, and delete the damaged ones, so that they are sent again."""
-        is_intact = self._pool.map(lambda name: self._download(name) is not None, names)
-        self.delete_parts([name for name, ok in zip(names, is_intact, strict=True) if not ok])
+        damaged = []
+        with suppress(BusyError):  # Otherwise a rate limit would end every attempt at this check.
+            results = self._pool.map(lambda name: self._download(name) is not None, names)
+            for name, is_intact in zip(names, results, strict=True):
+                if not is_intact:
+                    damaged.append(name)
+        self.delete_parts(damaged)
 
     def delete_parts(self, names: Collection[str]) -> None:
         """Delete parts."""
-        for name in names:
-            self._start(self._storage.delete, self._locate(name))
-        self._wait()
+        self._delete(list(map(self._locate, names)))
         self.stored = self.stored.difference(names)
+
+    def repeat_deletions(self) -> None:
+        """Delete the files that earlier connections could not."""
+        self._delete([path for path in self._undeleted if path not in self._failed])
 
     def list_stored(self) -> set[str]:
         """Return the names of the parts that the target is taken to have."""
@@ -175,6 +190,42 @@ class TargetStore:
         self._start(self._storage.write, self._locate(part_id.hex()), data)
         self.stored.add(part_id.hex())
         return part_id
+
+    def call_when_stored(self, callback: Callable[[], None]) -> None:
+        """Call a function, in any thread, if the upload that was begun last succeeds."""
+        self._tasks[-1].add_done_callback(
+            lambda task: None if task.cancelled() or task.exception() else callback()
+        )
+
+    def _list_names(self, folder: str) -> list[str] | None:
+        if (names := self._storage.list_names(folder)) is None:
+            return None
+        paths = {f"{folder}/{name}": name for name in names}
+        gone = {path for path in self._undeleted if path.startswith(folder)} - paths.keys()
+        self._note_undeleted({p: day for p, day in self._undeleted.items() if p not in gone})
+        return [name for path, name in paths.items() if path not in self._undeleted]
+
+    def _delete(self, paths: Sequence[str]) -> None:
+        undeleted = self._undeleted | {p: self._undeleted.get(p, self._deadline) for p in paths}
+
+        def delete(path: str) -> None:
+            if len(self._failed) < CONNECTIONS:  # A target that deletes nothing costs little time.
+                deadline = undeleted.pop(path)
+                try:
+                    self._storage.delete(path)
+                except TargetError:
+                    undeleted[path] = deadline  # It is last now, so that the others get their turn.
+                    self._failed.append(path)
+
+        for path in paths:
+            self._start(delete, path)
+        self._wait()
+        self._note_undeleted(undeleted)
+
+    def _note_undeleted(self, undeleted: dict[str, date]) -> None:
+        if self._cache and list(undeleted) != list(self._undeleted):
+            self._cache.write_state(UNDELETED, undeleted)
+        self._undeleted = undeleted
 
     def _locate(self, name: str) -> str:
         return f"{self._name}/parts/{name[0]}/{name}"

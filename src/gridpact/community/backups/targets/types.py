@@ -13,10 +13,30 @@ from gridpact.core.text.translation import Message
 
 TIMEOUT_S = 30.0
 """Time for which a server may be silent."""
+SHORT_PAUSES_S = (0.0, 0.02, 0.05, 0.1, 0.2, 0.5)
+"""Pauses before a request is repeated. They are short, since a page or a lock may wait for it."""
+LONG_PAUSES_S = (2.0, 4.0, 8.0, 16.0, 32.0)
+"""Further pauses of `copy` and of a restore, during which no lock is held."""
 
 
 class TargetError(StoreError):
     """A target is away, full or does not accept the login."""
+
+
+class LoginError(TargetError):
+    """A server rejects the login."""
+
+
+class FullError(TargetError):
+    """A target has no free space."""
+
+
+class BusyError(TargetError):
+    """A server has failed a request in a way that may pass."""
+
+    def __init__(self, reason: Message, retry_after_s: int = 0) -> None:
+        super().__init__(reason)
+        self.retry_after_s = retry_after_s
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from base64 import b64encode
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
 from http import HTTPStatus
@@ -17,12 +18,18 @@ from string import punctuation
 from threading import get_ident
 from urllib.parse import quote, unquote, urlsplit
 
-import httpx
 from lxml import etree
 
 from gridpact.community.backups.targets import types
-from gridpact.community.backups.targets.types import Target, TargetError
+from gridpact.community.backups.targets.types import (
+    BusyError,
+    FullError,
+    LoginError,
+    Target,
+    TargetError,
+)
 from gridpact.core.text.translation import Message
+from gridpact.node.client.tls import create_tls_context
 
 RESPONSE_BYTES_MAX = 2**26
 _LISTING = b'<?xml version="1.0"?><propfind xmlns="DAV:"><prop><resourcetype/></prop></propfind>'
@@ -34,17 +41,18 @@ _LOGIN = Message(
 )
 _FULL = Message("The target is full. Free some space there.")
 _MISSING = Message("The server has no such folder. Check the address.")
-_REASONS = {401: _LOGIN, 403: _LOGIN, 404: _MISSING, 405: _NO_WEBDAV, 409: _MISSING}
-_REASONS |= {413: _FULL, 501: _NO_WEBDAV, 507: _FULL}
+_REASONS = {404: _MISSING, 405: _NO_WEBDAV, 409: _MISSING, 501: _NO_WEBDAV}
 _CLOSED = (ConnectionResetError, ConnectionAbortedError, BrokenPipeError, SSLEOFError)
-_get_tls_context = cache(httpx.create_ssl_context)
+_get_tls_context = cache(create_tls_context)
 """Loading the trusted certificates takes longer than a small copy, so a process does it once."""
 
 
 class WebDavStorage:
     """The files under a URL; see `Storage`. Several threads may use it at once."""
 
-    def __init__(self, target: Target) -> None:
+    def __init__(self, target: Target, long_pauses_s: Sequence[float] = ()) -> None:
+        self._pauses_s = (*types.SHORT_PAUSES_S, *long_pauses_s)
+        self._is_rejected = False
         self._url = urlsplit(target.address)
         login = b64encode(f"{target.user}:{target.password}".encode()).decode()
         self._headers = {"user-agent": "gridpact"}
@@ -72,7 +80,10 @@ class WebDavStorage:
     def make_folder(self, folder: str) -> None:
         """Create a folder in an existing one, unless it exists."""
         if self.list_names(folder) is None:
-            self._request("MKCOL", f"{folder}/".lstrip("/"))
+            # A repeated request gets 405 if only the answer to the first one has failed.
+            body = self._request("MKCOL", f"{folder}/".lstrip("/"), tolerated=405)
+            if body is None and self.list_names(folder) is None:
+                raise TargetError(_NO_WEBDAV)
 
     def read(self, path: str) -> bytes | None:
         """Return the content of a file, or None if there is no such file."""
@@ -86,8 +97,8 @@ class WebDavStorage:
         """Do nothing, since a server answers only once it has stored a file."""
 
     def delete(self, path: str) -> None:
-        """Delete a file, if it exists."""
-        self._request("DELETE", path, tolerated=404)
+        """Delete a file, if it exists, without leaving it in Nextcloud's trash bin."""
+        self._request("DELETE", path, headers={"X-NC-Skip-Trashbin": "true"}, tolerated=404)
 
     def close(self) -> None:
         """Close the connections."""
@@ -106,11 +117,19 @@ class WebDavStorage:
         # An address may be typed with spaces and umlauts, or be copied with its escapes.
         path = quote(f"{self._url.path}/{path}", safe=punctuation)
         headers = self._headers | (headers or {})
+        for pause_s in self._pauses_s:
+            with suppress(BusyError):
+                return self._request_once(method, path, data, headers, tolerated)
+            time.sleep(pause_s)
+        return self._request_once(method, path, data, headers, tolerated)
+
+    def _request_once(
+        self, method: str, path: str, data: bytes | None, headers: dict[str, str], tolerated: int
+    ) -> bytes | None:
+        if self._is_rejected:  # Each queued upload would count as another failed login.
+            raise LoginError(_LOGIN)
         try:
-            try:
-                response, body = self._send(method, path, data, headers)
-            except _CLOSED:  # A server may close an idle connection just when it is used again.
-                response, body = self._send(method, path, data, headers)
+            response, body = self._send(method, path, data, headers)
         except TimeoutError as error:
             raise TargetError(_SLOW) from error
         except (OSError, HTTPException, UnicodeError) as error:
@@ -118,12 +137,15 @@ class WebDavStorage:
                 "The server cannot be reached ({reason}). Check the address and the network.",
                 reason=str(error),
             )
-            raise TargetError(text) from error
+            # A server may close an idle connection just when it is used again.
+            raise (BusyError if isinstance(error, _CLOSED) else TargetError)(text) from error
         if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
             return body
         if response.status == tolerated:
             return None
-        raise TargetError(_explain_status(method, response))
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            self._is_rejected = True
+        raise _build_error(method, response)
 
     def _send(
         self, method: str, path: str, data: bytes | None, headers: dict[str, str]
@@ -156,6 +178,18 @@ class WebDavStorage:
             return HTTPConnection(self._url.netloc, timeout=types.TIMEOUT_S)
         context = _get_tls_context()
         return HTTPSConnection(self._url.netloc, timeout=types.TIMEOUT_S, context=context)
+
+
+def _build_error(method: str, response: HTTPResponse) -> TargetError:
+    status, reason = response.status, _explain_status(method, response)
+    if status in {401, 403}:
+        return LoginError(_LOGIN)
+    if status in {413, 507}:
+        return FullError(_FULL)
+    if status in {408, 423, 429} or (status >= 500 and status not in _REASONS):
+        seconds = response.getheader("retry-after", "")[:9]
+        return BusyError(reason, int(seconds) if seconds.isdecimal() else 0)
+    return TargetError(reason)
 
 
 def _explain_status(method: str, response: HTTPResponse) -> Message:

@@ -15,6 +15,7 @@ from gridpact.community.backups.targets.local_state import (
     read_choice,
     read_failure,
     read_target_status,
+    read_undeleted,
 )
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.database.batches import select_all_batches
@@ -35,7 +36,7 @@ from gridpact.node.office_copy.status import (
     read_copy_status,
     read_revision,
 )
-from gridpact.node.office_copy.store import FOLDER, HEAD, CopyStore
+from gridpact.node.office_copy.store import FOLDER, HEAD, CopyStore, read_today
 from gridpact.operations.view import read_ledger
 
 UNCONFIRMED = "copy_unconfirmed"
@@ -163,6 +164,22 @@ def check_target(folder: Path) -> list[Finding]:
     if status is None or status.state == "current":
         return []
     return [Finding("copy_behind", Level.WARNING, describe_state(folder, status))]
+
+
+def check_deletions(folder: Path) -> list[Finding]:
+    """Warn of files that the target has not deleted within the time that members are promised."""
+    paths = [path for path, deadline in read_undeleted(folder).items() if deadline <= read_today()]
+    if not paths:
+        return []
+    text = Message(
+        "The target has failed to delete {count} old file, so erased data may stay there for more "
+        "than 30 days. Unlock it or allow deleting there, and copy again. The file is {path}.",
+        "The target has failed to delete {count} old files, so erased data may stay there for more "
+        "than 30 days. Unlock them or allow deleting there, and copy again. One is {path}.",
+        count=len(paths),
+        path=min(paths),
+    )
+    return [Finding("deletion_overdue", Level.WARNING, text, is_advisory=True)]
 
 
 def check_damage(folder: Path) -> list[Finding]:
@@ -334,7 +351,7 @@ def describe_copy(folder: Path) -> list[str]:
             lines.append(f"{'' if has_stand_in else '! '}{describe_deputy(status)}")
     if statuses and statuses[0].is_office and not statuses[0].is_retired:
         held = list_held_back(folder)
-        lines += [f"! {finding}" for finding in check_damage(folder)]
+        lines += [f"! {finding}" for finding in check_damage(folder) + check_deletions(folder)]
         lines += [f"! held back: {path}" for path in held[:10]]
         lines += [f"! held back: {len(held) - 10} more"] if held[10:] else []
     return lines

@@ -19,7 +19,7 @@ import httpx
 import pytest
 from litestar.testing import TestClient
 from structlog.testing import capture_logs
-from tests.support.imap_server import _make_certificate
+from tests.support.imap_server import make_certificate
 from tests.support.served_site import serving
 from tests.support.site_client import connect
 from tests.unit.apps.web.launch.conftest import list_done, list_marks
@@ -66,7 +66,7 @@ def servers(unbilled_folder, tmp_path_factory):
     site = open_site(copytree(unbilled_folder, parent / "c"))
     site = replace(site, parts=[part._replace(running=None) for part in site.parts])
     setup = SimpleNamespace(certificate=parent / "certificate.pem", trusted=[])
-    setup.certificate.write_bytes(_make_certificate())
+    setup.certificate.write_bytes(make_certificate())
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(setup.certificate)
     setup.app = make_app(site, ["127.0.0.1", NAME])

@@ -22,6 +22,7 @@ from gridpact.community.actions.backups.office_key import new_code
 from gridpact.community.actions.backups.target_copier import update_target
 from gridpact.community.backups.targets.local_state import (
     CHOICE,
+    UNDELETED,
     Choice,
     open_local_store,
     read_choice,
@@ -243,3 +244,13 @@ def test_the_demo_reaches_no_target(own, office, usb, tmp_path):
     before = set(threading.enumerate())
     with clicking(shutil.copytree(own, tmp_path / "demo", ignore=shutil.ignore_patterns("acc*"))):
         assert "target" not in {item.name for item in set(threading.enumerate()) - before}
+
+
+def test_an_overdue_deletion_is_a_task_until_it_succeeds(office, own, usb):
+    (path := next(usb.glob("*/parts/0")) / ("0" * 64)).mkdir()  # A folder cannot be unlinked.
+    deadlines = {path.relative_to(usb).as_posix(): "2020-01-01"}
+    open_local_store(own, read_choice(own)).write_state(UNDELETED, deadlines)
+    assert list_codes(press(office, "Copy now")) == {"deletion_overdue"}
+    assert len(list_titles(office)) == 1
+    path.rmdir()
+    assert (list_codes(press(office, "Copy now")), list_titles(office)) == (set(), [])

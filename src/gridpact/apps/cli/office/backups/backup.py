@@ -37,6 +37,7 @@ def backup(
     Example: `gridpact community backup sonnfeld /media/usb`
     """
     from gridpact.community.actions.backups.folders import back_up, thin_out
+    from gridpact.community.actions.backups.office_copy import check_disk
 
     output = JsonOutput(command, as_json)
     command.with_resource(copy_afterwards(folder))  # The folder records its last backup.
@@ -46,6 +47,8 @@ def backup(
     removed = list(thin_out(folder, target)) if thin else []
     for path in removed:
         typer.echo(f"removed: {path}")
+    for finding in check_disk(folder, target):
+        typer.echo(f"! {finding}", err=True)
     output.print(backup=copy, ledger_height=height, removed=removed)
 
 

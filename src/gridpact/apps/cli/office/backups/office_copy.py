@@ -69,7 +69,11 @@ def copy(
     Example: `gridpact community copy sonnfeld --to /media/usb`, `gridpact community copy sonnfeld`
     """
     from gridpact.community.backups.targets.local_state import read_target_status
-    from gridpact.community.views.backups.office_copy import check_damage, check_target
+    from gridpact.community.views.backups.office_copy import (
+        check_damage,
+        check_deletions,
+        check_target,
+    )
     from gridpact.node.candidacy import require_started
 
     if (to is not None) + release + repair + replace + (extract is not None) > 1:
@@ -97,9 +101,8 @@ def copy(
         lines = _update(folder, quiet=as_json)
     printed = {f"! {finding}" for finding in findings}
     # The description has these, so the runner's final copy must take them as reported.
-    findings += [
-        item for item in check_target(folder) + check_damage(folder) if item not in findings
-    ]
+    described = check_target(folder) + check_damage(folder) + check_deletions(folder)
+    findings += [item for item in described if item not in findings]
     if as_json:
         output.print(**_encode_status(folder), findings=[item.to_json() for item in findings])
     else:
@@ -192,7 +195,7 @@ def _extract(folder: Path, out: Path, passphrase_file: Path | None, *, recover: 
 
 def _update(folder: Path, *, quiet: bool) -> list[str]:
     from gridpact.community.actions.backups.copier import rename_free_files
-    from gridpact.community.actions.backups.target_copier import update_target
+    from gridpact.community.actions.backups.target_copier import update_with_retries
     from gridpact.community.backups.targets.local_state import read_choice
     from gridpact.community.payments.balances import FOLDER
     from gridpact.community.payments.held_files import HELD
@@ -206,7 +209,7 @@ def _update(folder: Path, *, quiet: bool) -> list[str]:
         return []
     held = set(list_held_back(folder))
     with progress_bar("copying", quiet=quiet):
-        update_target(folder, checks=True)
+        update_with_retries(folder)
     if any((folder / FOLDER).glob(f"*{HELD}")):  # Otherwise cron need not wait for a long import.
         with lock_office(folder):
             rename_free_files(folder)

@@ -26,6 +26,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.settings import Settings, get_status_on
 from gridpact.community.views.backups.office_copy import (
     check_damage,
+    check_deletions,
     describe_state,
     list_held_back,
     list_statuses,
@@ -122,6 +123,8 @@ def _check_copies(folder: Path, statuses: list[CopyStatus]) -> Iterator[Task]:
         else:
             continue
         yield Task(title, describe_state(folder, status), action, BACKUPS, "shield", "bad")
+    for finding in check_deletions(folder):
+        yield Task(Message("Old copies are not deleted"), finding.message, action, BACKUPS, "alert")
     for finding in check_damage(folder) if any(status.damaged for status in statuses) else ():
         title, action = Message("Files are damaged"), Message("Review the files")
         yield Task(title, finding.message, action, f"{BACKUPS}#damage", "alert", "bad")

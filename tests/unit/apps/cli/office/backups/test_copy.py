@@ -13,7 +13,7 @@ from tests.support.monthly_run import NUMBERS, build_community
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.cli.office.backups import restore, target_input
-from gridpact.community.actions.backups import target_copier
+from gridpact.community.actions.backups import office_copy, target_copier
 from gridpact.community.actions.backups.archives import stream_archive
 from gridpact.community.actions.backups.records import RECOVERY
 from gridpact.community.backups.restore import read_restore
@@ -276,3 +276,10 @@ def test_a_backup_is_restored_without_a_code(folder, is_zip):
     result = run("restore", "new", source, "--nothing-later", "--json")
     assert (result.json["confirmed"], list_codes(result)) == (True, {"repeat_decisions"})
     assert run("close", "new", PERIOD, "--date", "2026-07-03", "--json").json["new"] == NUMBERS
+
+
+def test_a_backup_warns_only_of_the_communitys_own_disk(place, monkeypatch):
+    (warning,) = office_copy.check_disk(place.folder, Path("backups"))
+    assert str(warning) in run("backup", "c", "backups", "--json").err
+    monkeypatch.setattr(office_copy, "_find_disk", hash)
+    assert str(warning) not in run("backup", "c", "elsewhere").err

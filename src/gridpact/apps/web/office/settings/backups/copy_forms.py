@@ -29,7 +29,12 @@ from gridpact.community.actions.types import ActionOutcome, Progress
 from gridpact.community.backups.targets.local_state import read_choice
 from gridpact.community.findings import Finding, build_stop
 from gridpact.community.folder_lock import lock_folder
-from gridpact.community.views.backups.office_copy import check_damage, check_target, list_statuses
+from gridpact.community.views.backups.office_copy import (
+    check_damage,
+    check_deletions,
+    check_target,
+    list_statuses,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -70,7 +75,8 @@ def copy_now(request: WebRequest) -> Response[Any]:
             raise build_stop("copy_behind", [Problem("", failures[0].message)])
         with lock_folder(folder):
             rename_free_files(folder)
-        return JobResult(Message("The copy is current."), findings=check_damage(folder))
+        findings = check_damage(folder) + check_deletions(folder)
+        return JobResult(Message("The copy is current."), findings=findings)
 
     return start_job(request, Message("Copying the records"), BACKUPS, work)
 
