@@ -98,19 +98,29 @@ def run(
     """Run any gridpact command as the user of a community or a validator.
 
     The command runs in /var/lib/gridpact-NAME, where the folder is called NAME and new files
-    appear. It gets a read-only copy of each file of yours that you name.
+    appear. It gets a read-only copy of each file of yours that you name. It uses the stored
+    passphrase, unless GRIDPACT_PASSPHRASE gives another, and the server's address for links.
 
     Example: `gridpact server run werk validator doctor werk`
     """
+    from gridpact.apps.server import PUBLIC_URL
     from gridpact.apps.server.consortium import find_option
     from gridpact.apps.server.instance import require_instance
+    from gridpact.apps.server.passphrases import load_passphrase
     from gridpact.apps.server.services import check_copy_target
     from gridpact.apps.server.users import run_gridpact
+    from gridpact.core.errors import GridpactError
 
     instance = require_instance(name)
     if words[:2] == ["community", "copy"]:
         check_copy_target(instance, find_option(words, "--to"))
-    raise typer.Exit(run_gridpact(instance, words))
+    variables = {PUBLIC_URL: instance.read_settings().get("URL", "")}
+    try:
+        variables |= load_passphrase(instance)
+    except GridpactError:  # The command may need none, and can still ask for it.
+        remedy = f"gridpact server add {name} --store-passphrase"
+        typer.echo(f"! The stored passphrase does not open the key. Run `{remedy}`.", err=True)
+    raise typer.Exit(run_gridpact(instance, words, **variables))
 
 
 def remove(name: Name) -> None:
@@ -132,13 +142,14 @@ def list_(as_json: Json = False) -> None:
     Example: `gridpact server list`
     """
     from gridpact.apps.cli.output import print_json
-    from gridpact.apps.server.overview import format_overview, read_overview
+    from gridpact.apps.server.overview import check_release, format_overview, read_overview
 
     rows = read_overview()
+    warnings = check_release()
     if as_json:
-        print_json({"communities": rows})
+        print_json({"communities": rows, "warnings": warnings})
     else:
-        typer.echo("\n".join(format_overview(rows)))
+        typer.echo("\n".join([*format_overview(rows), *(f"! {text}" for text in warnings)]))
 
 
 def update() -> None:

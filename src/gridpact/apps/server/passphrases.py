@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+from base64 import b64decode
+
 from gridpact.apps.server.instance import Instance
 from gridpact.apps.server.services import call
 from gridpact.apps.server.users import run_task
@@ -23,6 +26,20 @@ def encrypt_passphrase(passphrase: bytes) -> bytes:
     # The units hide all devices, including a TPM, so the key is systemd's file on this host.
     options = "--with-key=host", f"--name={CREDENTIAL}"
     return call("systemd-creds", "encrypt", *options, "-", "-", stdin=passphrase).encode()
+
+
+def load_passphrase(instance: Instance) -> dict[str, str]:
+    """Return the variable that gives a command the stored passphrase, unless one is set already.
+
+    Raises:
+        GridpactError: this machine cannot decrypt it, or it no longer opens the key.
+    """
+    if PASSPHRASE in os.environ | instance.read_settings() or not instance.credential.exists():
+        return {}
+    options = "--transcode=base64", f"--name={CREDENTIAL}"  # `call` would strip its spaces.
+    passphrase = b64decode(call("systemd-creds", "decrypt", *options, instance.credential, "-"))
+    check_passphrase(instance, passphrase)
+    return {PASSPHRASE: os.fsdecode(passphrase)}
 
 
 def replace_credential(instance: Instance, credential: bytes | None) -> None:

@@ -52,8 +52,8 @@ def check_copy_target(instance: Instance, target: str) -> None:
     allowed = [instance.home, *(Path(place.lstrip("-+")) for place in places)]
     if not any((instance.home / target).resolve().is_relative_to(p.resolve()) for p in allowed):
         text = (
-            f"the services of {instance.name} cannot write to {target}; use {allowed[-1]}, "
-            "as `gridpact manual serving` describes"
+            f"the services of {instance.name} cannot write to {target}; use "
+            f"/media/backup/{instance.name}, as `gridpact manual serving` describes"
         )
         raise InputError([Problem("--to", text)])
 

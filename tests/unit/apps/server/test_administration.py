@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import json
 import os
+import platform
 import socket
+from base64 import b64encode
 from pathlib import Path
 
 import pytest
+from typer.testing import CliRunner
 
-from gridpact.apps.server import caddy, instance, services
+from gridpact.apps.cli import app
+from gridpact.apps.server import PUBLIC_URL, caddy, instance, overview, passphrases, services, users
 from gridpact.apps.server.communities import add_community
 from gridpact.apps.server.instance import Instance, choose_port, list_instances
 from gridpact.apps.server.passphrases import replace_credential
@@ -138,9 +142,46 @@ def test_a_command_gets_copies_of_the_administrators_files_only(werk, tmp_path, 
 
 
 def test_a_copy_goes_only_where_the_services_can_write(werk, monkeypatch):
-    monkeypatch.setattr(services, "read_property", lambda *_: "-/media/backup/werk")
+    monkeypatch.setattr(services, "read_property", lambda *_: "-/media/backup")
     for target in ("", "none", "https://cloud.localhost/dav", "/media/backup/werk/copy", "copy"):
         services.check_copy_target(werk, target)
-    for target in ("/home/copy", "/media/backup/werk2", "../copy"):
+    for target in ("/home/copy", "/media/backup2", "../copy"):
         with pytest.raises(InputError):
             services.check_copy_target(werk, target)
+
+
+@pytest.mark.parametrize(
+    ("stored", "given", "passed", "warns"),
+    [
+        (None, None, None, False),
+        (" grün ", None, " grün ", False),
+        (" grün ", "another", None, False),
+        ("outdated", None, None, True),
+    ],
+)
+def test_a_command_gets_the_address_and_a_stored_passphrase_that_fits(
+    werk, monkeypatch, stored, given, passed, warns
+):
+    new_key(werk.folder / KEY, " grün ".encode())
+    replace_credential(werk, stored and b"encrypted")
+    variables = {}
+    monkeypatch.setattr(passphrases, "call", lambda *_: b64encode(stored.encode()).decode())
+    monkeypatch.setattr(passphrases, "run_task", lambda *args: try_passphrase(werk.folder, args[2]))
+    monkeypatch.setattr(users, "run_gridpact", lambda *_, **values: variables.update(values) or 0)
+    result = CliRunner().invoke(app, "server run werk community status", env={PASSPHRASE: given})
+    assert result.exit_code == 0
+    assert variables[PUBLIC_URL] == "https://werk.localhost"
+    assert variables.get(PASSPHRASE) == passed
+    assert bool(result.stderr) == warns
+
+
+@pytest.mark.parametrize(("built_for", "count"), [(None, 0), ("13", 0), ("12", 1)])
+def test_the_list_warns_of_another_releases_package(werk, tmp_path, monkeypatch, built_for, count):
+    werk.settings_file.unlink()
+    system = {"VERSION_ID": "13", "PRETTY_NAME": "Debian 13"}
+    monkeypatch.setattr(platform, "freedesktop_os_release", lambda: system)
+    monkeypatch.setattr(overview, "RELEASE_FILE", tmp_path / "debian-release")
+    if built_for:
+        overview.RELEASE_FILE.write_text(f"{built_for}\n")
+    result = CliRunner().invoke(app, "server list --json")
+    assert len(json.loads(result.stdout)["warnings"]) == count

@@ -9,6 +9,7 @@ from typing import Annotated, Literal
 import typer
 
 from gridpact.apps.cli.office.final_copy import copy_afterwards
+from gridpact.apps.server import PUBLIC_URL
 
 
 def invite(
@@ -30,7 +31,12 @@ def invite(
         ),
     ] = "member",
     url: Annotated[
-        str, typer.Option(help="Public URL of `gridpact serve`, used in the link.")
+        str,
+        typer.Option(
+            help="Public URL of `gridpact serve`, used in the link.",
+            envvar=PUBLIC_URL,
+            show_envvar=False,
+        ),
     ] = "http://127.0.0.1:8420",
 ) -> None:
     """Print an invitation link with which a person sets a password for the web app.
