@@ -47,6 +47,7 @@ def test_a_template_uses_what_the_server_commands_create(name):
     assert Path(folder) == instance.folder
     # The setup creates the folder beside its final place, so its parent must be writable.
     assert Path("/var/lib", unit["StateDirectory"]) == instance.folder.parent
+    assert unit["ReadWritePaths"] == "-/media/backup"  # A folder below it would hold the disk.
     assert unit["User"] == instance.user
     assert Path(unit["EnvironmentFile"]) == instance.settings_file
     assert unit["LoadCredentialEncrypted"] == f"{CREDENTIAL}:{instance.credential.name}"

@@ -1,12 +1,15 @@
-"""Build the Debian package for this machine's release, and try its command: `make package`.
+"""Build Debian packages into dist: `make package` and `make packages`.
 
-The arguments are the command that installs Python packages at their pinned versions.
+Nothing is compiled, so a machine with one release of Debian can build the packages for all.
 """
 
 from __future__ import annotations
 
+import argparse
 import os
+import platform
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -15,6 +18,7 @@ from email.utils import formatdate
 from importlib.metadata import Distribution, distributions
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 from hatchling.builders.utils import get_reproducible_timestamp
 from hatchling.builders.wheel import WheelBuilder
@@ -22,6 +26,18 @@ from licences import COPYLEFT, PERMISSIVE, allowed, licence_of
 
 ROOT = Path(__file__).resolve().parent.parent
 LICENCE_FILE = re.compile(r"(?i)\.dist-info/licenses/|(^|/)(licen[cs]e|copying|notice)[^/]*$")
+OWN_PYTHON = f"3.{sys.version_info.minor}"
+
+
+class Release(NamedTuple):
+    """A release of Debian, with the versions of its Python and its C library."""
+
+    number: str
+    python: str
+    libc: str
+
+
+RELEASES = (Release("12", "3.11", "2.36"), Release("13", "3.13", "2.41"))
 
 
 def run(*command: str | Path, cwd: Path = ROOT, **variables: str) -> str:
@@ -35,26 +51,35 @@ def run(*command: str | Path, cwd: Path = ROOT, **variables: str) -> str:
     return result.stdout.strip()
 
 
-def check_machine() -> None:
-    """End unless this machine can build a package that fits its own Python."""
-    if not all(map(shutil.which, ("dh", "dpkg-buildpackage", "py3versions"))):
-        sys.exit("The package is built on Debian, after `apt install debhelper python3`.")
-    own, system = f"python3.{sys.version_info.minor}", run("py3versions", "--default")
-    if own != system:
-        sys.exit(f".venv has {own}, not {system}; use a new clone and PYTHON=/usr/bin/python3.")
+def find_own_release() -> Release:
+    """Return this machine's release, or end unless the running Python is that release's."""
+    system = run("py3versions", "--default").removeprefix("python")
+    if system != OWN_PYTHON:
+        sys.exit(
+            f".venv has {OWN_PYTHON}, not {system}; use a new clone and PYTHON=/usr/bin/python3."
+        )
+    number = platform.freedesktop_os_release().get("VERSION_ID", "sid")
+    return Release(number, system, platform.libc_ver()[1])
 
 
-def install_wheels(installer: list[str], target: Path) -> str:
-    """Install gridpact with the extra `web` into a folder, and return its Debian version."""
-    builder = WheelBuilder(str(ROOT))
-    (wheel,) = builder.build(directory=str(target.parent), versions=["standard"])
+def choose_installer(release: Release) -> list[str]:
+    """Return the command that installs the wheels for a release, on any machine."""
+    # pip would choose the dependencies for the running Python, even with --python-version.
+    uv = [sys.executable, "-m", "uv", "pip", "install", "--python", sys.executable]
+    # Wheels for the oldest C library also run with the later ones.
+    tag = f"{platform.machine()}-manylinux_{RELEASES[0].libc.replace('.', '_')}"
+    return [*uv, "--python-version", release.python, "--python-platform", tag]
+
+
+def install_wheels(installer: list[str], wheel: Path, target: Path) -> None:
+    """Install gridpact with the extra `web` into a folder, at the pinned versions."""
+    options = "--constraint", "constraints.txt", "--no-compile", "--target", target
     # With hard links, debhelper would change the modes of the files in uv's cache.
-    run(*installer, "--no-compile", "--target", target, f"{wheel}[web]", UV_LINK_MODE="copy")
+    run(*installer, *options, f"{wheel}[web]", UV_LINK_MODE="copy")
     shutil.rmtree(target / "bin")  # These scripts name the Python of this build.
     for pattern in (".lock", "*.dist-info/direct_url.json", "*.dist-info/uv_cache.json"):
         for path in target.glob(pattern):
             path.unlink()
-    return builder.metadata.version.replace(".dev", "~dev")  # A tilde sorts before the release.
 
 
 def describe_licence(package: Distribution) -> Iterator[str]:
@@ -70,12 +95,11 @@ def describe_licence(package: Distribution) -> Iterator[str]:
             yield f"\n--- {file}\n{file.read_binary().decode(errors='replace')}"
 
 
-def write_source(source: Path, installer: list[str]) -> None:
-    """Fill the folder in which dpkg-buildpackage runs."""
+def write_source(source: Path, release: Release) -> None:
+    """Complete the folder in which dpkg-buildpackage runs, which has the installed wheels."""
     debian = shutil.copytree(ROOT / "deploy/debian", source / "debian")
     for unit in ROOT.glob("deploy/*@.service"):
         shutil.copy(unit, source)
-    version = install_wheels(installer, source / "site-packages")
     packages = sorted(
         distributions(path=[str(source / "site-packages")]),
         key=lambda package: (package.name != "gridpact", package.name.lower()),
@@ -84,6 +108,8 @@ def write_source(source: Path, installer: list[str]) -> None:
     lines += [line for package in packages for line in describe_licence(package)]
     (debian / "copyright").write_text("\n".join(lines), "utf-8")
     (maintainer,) = re.findall(r"Maintainer: (.*)", (debian / "control").read_text("utf-8"))
+    # A tilde sorts before the release. The suffix makes the next Debian's package an upgrade.
+    version = f"{packages[0].version.replace('.dev', '~dev')}+deb{release.number}"
     (debian / "changelog").write_text(
         f"gridpact ({version}) unstable; urgency=medium\n\n  * Build of gridpact.\n\n"
         f" -- {maintainer}  {formatdate(get_reproducible_timestamp())}\n",
@@ -95,7 +121,7 @@ def write_source(source: Path, installer: list[str]) -> None:
 def try_command(package: Path, folder: Path) -> None:
     """Unpack the package, and let its own environment found a community and load the web app."""
     run("dpkg-deb", "--extract", package, folder)
-    dependency = f"usr/bin/python3.{sys.version_info.minor}"
+    dependency = f"usr/bin/python{OWN_PYTHON}"
     (folder / dependency).symlink_to(f"/{dependency}")  # The environment's link is relative.
     script = folder / "usr/bin/gridpact"
     interpreter, *options = script.read_text("utf-8").splitlines()[0].removeprefix("#!/").split()
@@ -107,21 +133,42 @@ def try_command(package: Path, folder: Path) -> None:
     run(*python, "-c", "import gridpact.apps.sites.folder, gridpact.apps.web.server")
 
 
+def build_package(release: Release, installer: list[str], wheel: Path) -> Path:
+    """Write a release's package to dist, in place of any earlier one, and return its path."""
+    source = wheel.with_name("source")
+    install_wheels(installer, wheel, source / "site-packages")
+    write_source(source, release)
+    # Nothing is compiled, so build-essential is not needed.
+    options = "--build=binary", "--no-sign", "--no-pre-clean", "--ignore-builtin-builddeps"
+    target = {"RELEASE": release.number, "PYTHON": f"python{release.python}", "LIBC": release.libc}
+    run("dpkg-buildpackage", *options, cwd=source, MAKEFLAGS="", **target)
+    shutil.rmtree(source)
+    (package,) = wheel.parent.glob("*.deb")
+    (ROOT / "dist").mkdir(exist_ok=True)
+    for former in ROOT.glob(f"dist/gridpact_*+deb{release.number}_*.deb"):
+        former.unlink()
+    return Path(shutil.move(package, ROOT / "dist"))
+
+
 def main() -> None:
-    """Write the package to dist, in place of any earlier one."""
-    check_machine()
-    with TemporaryDirectory(prefix="gridpact-package-") as temporary:
-        work = Path(temporary)
-        write_source(work / "source", sys.argv[1:])
-        # Nothing is compiled, so build-essential is not needed.
-        options = "--build=binary", "--no-sign", "--no-pre-clean", "--ignore-builtin-builddeps"
-        run("dpkg-buildpackage", *options, cwd=work / "source", MAKEFLAGS="")
-        (package,) = work.glob("*.deb")
-        (ROOT / "dist").mkdir(exist_ok=True)
-        for former in ROOT.glob("dist/gridpact_*.deb"):
-            former.unlink()
-        print(shutil.move(package, ROOT / "dist"))
-        try_command(ROOT / "dist" / package.name, work / "unpacked")
+    """Build the named releases' packages, or build this machine's and try its command."""
+    known = {release.number: release for release in RELEASES}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("releases", nargs="*", help=f"any of {', '.join(known)}")
+    parser.add_argument("--installer", help="command that installs wheels for this machine")
+    arguments = parser.parse_args()
+    if unknown := set(arguments.releases) - known.keys():
+        parser.error(f"Debian {min(unknown)} is unknown; choose from {', '.join(known)}")
+    if not all(map(shutil.which, ("dh", "dpkg-buildpackage", "py3versions"))):
+        sys.exit("The package is built on Debian, after `apt install debhelper python3`.")
+    with TemporaryDirectory(prefix="gridpact-package-") as work:
+        (wheel,) = map(Path, WheelBuilder(str(ROOT)).build(directory=work, versions=["standard"]))
+        for release in map(known.get, arguments.releases):
+            print(build_package(release, choose_installer(release), wheel))
+        if arguments.installer:
+            package = build_package(find_own_release(), shlex.split(arguments.installer), wheel)
+            print(package)
+            try_command(package, Path(work, "unpacked"))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The Debian package in dist, on booted machines without the internet: `make try-package`.
+"""The Debian packages in dist, on booted machines without the internet: `make try-package`.
 
 A machine's journal stays in NAME/changes/root/journal.log, in pytest's temporary folder.
 """
@@ -27,11 +27,13 @@ from tests.support.keyboard_user import KeyboardUser
 from tests.support.waiting import HANG_S
 
 from gridpact.community.actions.backups.before_update import locate_update_backup
+from gridpact.community.backups.targets import local_state
 from gridpact.core.version import __version__
 
 ROOT = Path(__file__).parents[2]
 RELEASE = ROOT / "tests/released/42ac1a97"  # 0.3.2
 INSTALL = "apt-get install -qq -o Dpkg::Use-Pty=0 --reinstall ./gridpact.deb"
+RUN = "gridpact server run sonnfeld community"
 SECRET = {"GRIDPACT_PASSPHRASE": walkthrough.PASSPHRASE}
 CADDY_ROOT = "/var/lib/caddy/.local/share/caddy/pki/authorities/local/root.crt"
 PARTNERS = ("werk", "town", "bank")
@@ -51,16 +53,30 @@ def _system_clock():
     use_system_clock()
 
 
-@pytest.fixture(scope="module")
-def fresh(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
-    """Return the layers of a server with the package's file, and Caddy's own certificates."""
+@pytest.fixture(scope="module", autouse=True)
+def _bridge():
     create_bridge()
-    debian, layer = Path(os.environ["DEBIAN_ROOT"]), tmp_path_factory.mktemp("fresh")
+
+
+@pytest.fixture(scope="module", params=["12", "13"], ids="debian{}".format)
+def debian(request: pytest.FixtureRequest) -> Path:
+    """Return the root of a Debian release, which is named by its number."""
+    return Path(os.environ["DEBIAN_ROOTS"], request.param)
+
+
+def find_package(release: str) -> Path:
+    (package,) = ROOT.glob(f"dist/*+deb{release}_*.deb")
+    return package
+
+
+@pytest.fixture(scope="module")
+def fresh(debian: Path, tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    """Return the layers of a server with the package's file, and Caddy's own certificates."""
+    layer = tmp_path_factory.mktemp("fresh")
     for folder in ("root", "etc/caddy"):
         (layer / folder).mkdir(parents=True)
     (layer / "root").chmod(0o700)
-    (package,) = ROOT.glob("dist/*.deb")
-    shutil.copy(package, layer / "root/gridpact.deb")
+    shutil.copy(find_package(debian.name), layer / "root/gridpact.deb")
     (layer / "etc/caddy/Caddyfile").write_text("{\n\tlocal_certs\n\tskip_install_trust\n}\n")
     hosts = [f"10.0.0.{n} {name}.test\n" for n, name in enumerate(("sonnfeld", *PARTNERS), 1)]
     (layer / "etc/hosts").write_text("".join(["127.0.0.1 localhost\n", *hosts]))
@@ -199,6 +215,14 @@ def place_released_folder(server: Machine, name: str, recording: str, port: int)
     return f"{home}/{name}"
 
 
+def bill_october(server: Machine, folder: str, **variables: str) -> None:
+    shutil.copy(RELEASE / "contracts/october.csv", server.locate("october.csv"))
+    server.run(f"{RUN} import sonnfeld october.csv; {RUN} close sonnfeld 2024-10", **variables)
+    expected = json.loads((RELEASE / "contracts/expected.json").read_bytes())["october"]
+    # The other invoice depends on an offer that had to be accepted in October.
+    assert expected["2024-m2-0003"] in read_october(server.locate(folder).parent).values()
+
+
 def test_an_update_migrates_released_folders_and_leaves_a_damaged_one(
     installed: list[Path], boot: Boot
 ) -> None:
@@ -227,19 +251,81 @@ def test_an_update_migrates_released_folders_and_leaves_a_damaged_one(
     assert not server.is_active("gridpact@bergdorf")
     assert hash_files(server, damaged) == before
 
-    shutil.copy(RELEASE / "contracts/october.csv", server.locate("october.csv"))
-    server.run(
-        "gridpact server run sonnfeld community import sonnfeld october.csv\n"
-        "gridpact server run sonnfeld community close sonnfeld 2024-10",
-        GRIDPACT_PASSPHRASE=recordings.PASSPHRASE,
-    )
-    expected = json.loads((RELEASE / "contracts/expected.json").read_bytes())["october"]
-    # The other invoice depends on an offer that had to be accepted in October.
-    assert expected["2024-m2-0003"] in read_october(server.locate(intact).parent).values()
+    bill_october(server, intact, GRIDPACT_PASSPHRASE=recordings.PASSPHRASE)
 
     shutil.copy(RELEASE / "community/sonnfeld/office.sqlite", server.locate(damaged))
     server.run("gridpact server add bergdorf")
     wait_for_site(server, "bergdorf")
+
+
+def add_released_community(server: Machine) -> str:
+    """Serve a community that can bill October, with a stored passphrase; return its folder."""
+    folder = place_released_folder(server, "sonnfeld", "contracts", 8432)
+    server.run(
+        "gridpact server add sonnfeld --store-passphrase", GRIDPACT_PASSPHRASE=recordings.PASSPHRASE
+    )
+    return folder
+
+
+def test_the_service_lets_go_of_its_backup_disk_and_finds_it_again(
+    installed: list[Path], boot: Boot
+) -> None:
+    server = boot("server", installed)
+    # The second mount keeps the disk's files while it is away.
+    mount = "mount --bind /mnt /media/backup"
+    make_target = "install -d -o gridpact-sonnfeld /media/backup/sonnfeld"
+    server.run(f"mount -t tmpfs -o mode=755 disk /mnt; mkdir /mnt/sonnfeld /media/backup; {mount}")
+    folder = add_released_community(server)
+    server.run(f"{make_target}; {RUN} copy sonnfeld --to /media/backup/sonnfeld")
+    failure = server.locate(f"{folder}/{local_state.FOLDER}/{local_state.FAILURE}")
+    show_process = "systemctl show --value --property MainPID gridpact@sonnfeld"
+
+    def list_heads() -> set[Path]:
+        return set(server.locate("/mnt/sonnfeld").glob("*/heads/[0-9]*"))
+
+    def miss_and_find_disk() -> None:
+        process = server.run(show_process).strip()
+        assert "disk /media/backup" not in server.run(f"grep disk /proc/{process}/mounts")
+        heads = list_heads()
+        server.run(f"echo '# changed' >>{folder}/community.toml")
+        server.wait_until(failure.exists)
+        assert not server.run("find /media/backup -mindepth 2")
+        server.run(mount)
+        server.wait_until(lambda: list_heads() - heads and not failure.exists())
+        assert server.run(show_process).strip() == process
+
+    server.run("umount /media/backup")
+    miss_and_find_disk()
+    # This time the service starts without its disk, and could write into the mount point.
+    server.run(f"umount /media/backup; {make_target}; systemctl restart gridpact@sonnfeld")
+    wait_for_site(server, "sonnfeld")
+    miss_and_find_disk()
+
+    assert "https://sonnfeld.test/" in server.run(f"{RUN} invite sonnfeld eve --role auditor")
+
+
+@pytest.mark.parametrize("debian", ["12"], indirect=True, ids=["debian12"])
+def test_a_community_survives_the_upgrade_of_debian(
+    debian: Path, installed: list[Path], boot: Boot
+) -> None:
+    server = boot("server", [debian.with_name("upgrade"), *installed])
+    folder = add_released_community(server)
+    documents = hash_files(server, f"{folder}/documents")
+    assert "Debian" not in server.run("gridpact server list")
+
+    options = "-qq --no-install-recommends -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold"
+    server.run(f"apt-get dist-upgrade {options}", DEBIAN_FRONTEND="noninteractive")
+    server.restart()
+    wait_for_site(server, "sonnfeld")
+    assert "Debian 12" in server.run("gridpact server list")
+
+    shutil.copy(find_package("13"), server.locate("gridpact.deb"))
+    server.run(f"{INSTALL}; apt-get purge {options} python3.11-minimal")
+    wait_for_site(server, "sonnfeld")
+    assert "Debian" not in server.run("gridpact server list")
+    assert not server.locate("/usr/lib/gridpact/lib/python3.11").exists()
+    assert hash_files(server, f"{folder}/documents") == documents
+    bill_october(server, folder)
 
 
 def read_trades(machine: Machine) -> dict[str, int]:
@@ -281,8 +367,7 @@ def test_four_machines_found_a_consortium_and_trade(installed: list[Path], boot:
     server.run(
         "gridpact server run sonnfeld community members sonnfeld members.csv\n"
         "gridpact init village\n"
-        "gridpact server run sonnfeld community import sonnfeld village/homes.csv",
-        **SECRET,
+        "gridpact server run sonnfeld community import sonnfeld village/homes.csv"
     )
     # The agents order only if the node gets the stored passphrase after a restart.
     server.restart()
