@@ -63,6 +63,9 @@ def check_span(files: Sequence[MeterFile], slot_s: int, zone: tzinfo) -> None:
                 fault,
                 Message("correct or remove the row, or read the two periods separately"),
             )
+            if any(key.endswith("/generation") for other in files for key in other.layout.series):
+                hint = "download a modelled plant for the year of the loads"
+                message = join_messages("; ", message, hint).in_browser(message)
             place = file.problems.locate(int(file.layout.rows.lines[row]))
             raise InputError([Problem(place, message)])
     series = len({key for file in files for key in file.layout.series})
