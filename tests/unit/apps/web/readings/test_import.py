@@ -165,6 +165,17 @@ def test_an_ambiguous_file_offers_a_choice_that_is_remembered(own, office, tmp_p
     assert "confirmed-1" not in press(office, page, "Delete").text
 
 
+def test_a_confirmed_format_asks_once_about_a_zone_above_the_header(own, office, tmp_path):
+    path = day_file(tmp_path, DAY)
+    path.write_text("# times are in UTC\n" + path.read_text().replace("+01:00", ""))
+    page = send_files(office, PATH, path)
+    _, as_usual = re.findall(r'href="([^"]*choice=[^"]*)"', page.text)
+    assert consumption_wh(own) is None
+    press(office, office.get(unescape(as_usual)), IMPORT)
+    assert settled_day(Office.open(own), DAY) is not None
+    assert "choice=" not in send_files(office, PATH, path).text
+
+
 def test_reading_options_apply_but_name_no_file_on_the_server(own, office, tmp_path):
     path = day_file(tmp_path, DAY)
     path.write_text(path.read_text() + "02.12.2026 23:00;3,000;0,000\n")
