@@ -28,14 +28,13 @@ class UploadJournal:
     def __init__(self, store: CopyStore, remote: TargetStore) -> None:
         self._path, self._remote, self._lock = store.folder / JOURNAL, remote, Lock()
         self.parts: dict[bytes, Reference] = {}
-        try:
-            day, *lines = self._path.read_text("ascii", "replace").split("\n")
-            is_recent = 0 <= (read_today() - date.fromisoformat(day)).days < RESUME_DAYS
-        except (FileNotFoundError, ValueError):
-            is_recent = False
-        if not is_recent:
+        lines: list[str] = []
+        with suppress(FileNotFoundError, ValueError):
+            day, _, entries = self._path.read_text("ascii", "replace").partition("\n")
+            if 0 <= (read_today() - date.fromisoformat(day)).days < RESUME_DAYS:
+                lines = entries.split("\n")
+        if not lines:
             self.discard()
-            return
         for entry, _, checksum in (line.partition(" ") for line in lines):
             if sha256(entry.encode()).hex() == checksum:
                 part = decode(Reference, bytes.fromhex(entry))
