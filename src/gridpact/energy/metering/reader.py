@@ -47,6 +47,7 @@ from gridpact.energy.metering.types import (
 )
 from gridpact.energy.tables.calendar import days_between, edges_s, parse_zone, slots_of_days
 from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.tables.zones import find_unclear_zone
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -296,6 +297,12 @@ def _describe(
         parts.append(Message("its clock is UTC{offset} all year", offset=profile.time.zone))
     elif profile.time.zone and profile.time.zone == profile.time.stated_zone:
         parts.append(Message("times in {zone}, as the file suggests", zone=profile.time.zone))
+    elif not profile.time.zone and (name := find_unclear_zone("\n".join(table.preamble))):
+        text = Message(
+            "its time zone {name} is ambiguous, so times without an offset are read as local time",
+            name=name,
+        )
+        parts.append(text)
     unused = [
         Message("{column} ({reason})", column=name, reason=UNUSED_REASONS.get(why, why))
         if why

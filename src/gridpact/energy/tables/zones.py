@@ -53,11 +53,24 @@ def find_stated_zone(
     # time of day, such as "Time: Monday 10:00 UTC", dates the export.
     clause = r"(?im)(?:^|[#:;,.])\W*(?:{})(?: is| in|:) ((?![^\n,;]* \d+:)[^\d\n,;][^\n,;]*)"
     texts += re.findall(clause.format("|".join(map(re.escape, names))), title)
-    general = [text.lstrip(" :=\n").split("\n")[0] for text in _STATEMENT.split(title)[1:]]
+    general = _list_statements(title)
     general += re.findall(clause.format("time|timestamp|zeit|uhrzeit"), title)
     is_local = any(map(_LOCAL.search, names))
     texts += [text for text in general if not (is_local and _find_zone(text) == "UTC")]
     return next(filter(None, map(_find_zone, texts)), "")
+
+
+def find_unclear_zone(title: str) -> str:
+    """Return a zone above the header that is misspelt, or is a bare abbreviation such as EST."""
+    for text in _list_statements(title):
+        try:
+            parse_zone(_find_zone(text))
+        except ValueError:
+            if name := re.search(
+                r"\b(?:[A-Z]{2,3}[TZ]|[A-Z]\w+/[A-Z][a-z]\w+|\w+ \w+ Time)\b", text
+            ):
+                return name[0]
+    return ""
 
 
 def may_be_local(stated: str, local: str) -> bool:
@@ -75,6 +88,10 @@ def list_shifts_s(labels: pl.Series, first: str, second: str, month_first: bool)
     clocks = (Clock(zone, IntervalLabel.END, 0, month_first=month_first) for zone in zones)
     first_s, second_s = (clock.guesses(clock.times(labels)) for clock in clocks)
     return set((second_s - first_s)[(first_s >= 0) | (second_s >= 0)].tolist())
+
+
+def _list_statements(title: str) -> list[str]:
+    return [text.lstrip(" :=\n").split("\n")[0] for text in _STATEMENT.split(title)[1:]]
 
 
 def _find_zone(text: str) -> str:

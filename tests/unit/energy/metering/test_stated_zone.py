@@ -122,3 +122,12 @@ def test_a_scenario_whose_profile_has_no_zone_follows_the_file(tmp_path):
     profile = read([write(tmp_path, "time")]).formats[0].profile
     options = ReadOptions(ZONE, {}, [profile], asks_about_zones=False)
     assert list_offsets_h(read_meter_files([write(tmp_path, IN_UTC)], options)) == [0]
+
+
+@pytest.mark.parametrize("name", ["EST", "Europe/Viena", "Pacific Standard Time"])
+def test_a_zone_that_cannot_be_used_is_reported(tmp_path, name):
+    path = write(tmp_path, f"Time zone: {name}\ntime")
+    data = read([path])
+    assert list_offsets_h(data) == [2]
+    assert name in str(data.formats[0].description)
+    assert name not in str(read([path], time_zone="-05:00").formats[0].description)

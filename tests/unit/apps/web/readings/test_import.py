@@ -154,7 +154,7 @@ def test_many_files_are_taken_and_the_limit_is_named(office):
 
 def test_an_ambiguous_file_offers_a_choice_that_is_remembered(own, office, tmp_path):
     page = send_files(office, PATH, ambiguous_file(tmp_path, DAY))
-    assert "Which totals are right?" in office.get(f"{page.url}?choice=9").text
+    assert "Which interpretation is right?" in office.get(f"{page.url}?choice=9").text
     options = re.findall(r'(?s)<b>Consumption ([0-9.]+).*?href="([^"]*)"', page.text)
     [(_, in_wh), _] = sorted(options, key=lambda option: float(option[0]))
     press(office, office.get(unescape(in_wh)), IMPORT)

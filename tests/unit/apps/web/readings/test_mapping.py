@@ -104,7 +104,7 @@ def test_the_form_starts_from_what_is_detected_and_answered(office, tmp_path):
     lines = [f"02.12.2026;{hour:02}:00;{hour % 5 + 10};{hour % 3 + 20}" for hour in range(24)]
     (tmp_path / "a.csv").write_text("\n".join([f"Datum;Uhrzeit;{ADA};{SUN}", *lines]) + "\n")
     question = send_files(office, PATH, tmp_path / "a.csv")
-    assert "Which totals are right?" in question.text
+    assert "Which interpretation is right?" in question.text
     selected = [
         set(re.findall(r'value="([^"]*)" selected', office.get(f"{question.url}/{path}").text))
         for path in ("mapping", "mapping?choice=0")
