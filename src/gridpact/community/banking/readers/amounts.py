@@ -24,6 +24,8 @@ _AMOUNT = re.compile(
     re.ASCII,
 )
 _AMBIGUOUS = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
+_NO_CENTS = re.compile(r"(?<=\d[.,])--?(?!\d)")
+"""The dash in `12,-` and `12.--`, which is no minus."""
 _SIGNS = {"": 0, "+": 1, "-": -1, "()": -1, "CR": 1, "DR": -1, "H": 1, "S": -1, "C": 1, "D": -1}
 _TYPOGRAPHY = str.maketrans({"\u2212": "-", "\u2013": "-", "\u2019": "'"})
 
@@ -66,7 +68,8 @@ class Amount:
 @lru_cache(maxsize=4096)
 def parse_amount(text: str) -> Amount | None:
     """Split a cell such as `-1.077,75 €`, `(9.90)` or `12.00 DR`; return None for other text."""
-    match = _AMOUNT.fullmatch(" ".join(text.split()).translate(_TYPOGRAPHY).removeprefix("'"))
+    text = " ".join(text.split()).translate(_TYPOGRAPHY).removeprefix("'")
+    match = _AMOUNT.fullmatch(_NO_CENTS.sub("00", text))
     if match is None:
         return None
     words = re.findall(r"[-+()]|[^-+()\s]+", f"{match['before']} {match['after']}".upper())

@@ -14,6 +14,8 @@ from gridpact.community.banking.readers.layout import Layout
 
 _WHOLE_AMOUNT = re.compile(r"(?!0\d|\d{7})[^-.,]*")
 """An unsigned amount without cents. A number with a leading zero or seven digits is a reference."""
+_ODD_AMOUNT = re.compile(r"[-+]?(\d(?:[\d.,]*\d)?)\D{1,6}")
+"""A number in a notation that is not read, such as `12,=` or `12 lei`."""
 
 
 def add_dates_and_currency(layout: Layout, sample: Sequence[Row]) -> None:
@@ -108,7 +110,13 @@ def is_amount_uncertain(layout: Layout, sample: Sequence[Row]) -> bool:
     if "balance" in layout.roles:
         # The rows `1;12,00` and `2;14,00` may as well have a counter and an amount.
         return len(sample) < 3 and whole.issuperset(_list_cells(sample, layout.amount_columns))
-    if "unnamed_amount" not in layout.roles or whole.isdisjoint(layout.other_columns):
+    if "unnamed_amount" not in layout.roles:
+        return False
+    for cells in _list_cells(sample, layout.other_columns).values():
+        numbers = [_ODD_AMOUNT.fullmatch(cell) for cell in cells]
+        if all(n and parse_amount(n[1]) for n in numbers) and not any(map(parse_amount, cells)):
+            return True
+    if whole.isdisjoint(layout.other_columns):
         return False
     # Whole amounts leave a balance's cents as they are, even if rows are missing in between.
     values = [c for row in sample if (c := row.read_cents(layout.column("amount"))) is not None]

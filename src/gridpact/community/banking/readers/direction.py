@@ -159,7 +159,9 @@ def _question_unsigned(
     is_bare = len(rows) > _BARE_ROWS_MAX and not (
         options.use_defaults or layout.columns("remittance", "iban", "account", "payer", "balance")
     )
-    if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1:
+    # A column that a person has chosen as the amount may hold only debits.
+    is_answered = bool(layout.key and options.direction)
+    if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1 or is_answered:
         return _question(
             rows[0], Message("No amount has a sign, and no column states a direction.")
         )

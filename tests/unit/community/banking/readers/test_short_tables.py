@@ -102,6 +102,26 @@ def test_the_balance_is_not_even_suggested_as_the_amount(text, columns):
     assert caught.value.roles == {"date": 0}
 
 
+@pytest.mark.parametrize("amount", ["12,-", "12,--", "12,\u2013", "12,- €"])
+def test_a_dash_stands_for_no_cents(amount):
+    answers = {"columns": "3=amount", "direction": "in"}
+    entries, _ = read_and_answer(FEES.replace(";12;", f";{amount};"), answers)
+    assert [cents for _, cents in entries] == [1200] * 3
+
+
+@pytest.mark.parametrize("amount", ["12,=", "12 lei", "12,00 Hab."])
+@pytest.mark.parametrize("text", [FEES, FEES.splitlines()[0]])
+def test_unreadable_amounts_do_not_leave_their_role_to_the_balance(text, amount):
+    with pytest.raises(ColumnQuestionError):
+        read(text.replace(";12;", f";{amount};"))
+
+
+def test_a_chosen_column_of_debits_follows_the_stated_direction():
+    text = "Tag;Text;Raus;Topf\n07.12.2026;Porto 1;5;1055,00\n08.12.2026;Porto 2;6;1049,00"
+    rows = read(text, columns="Raus=amount", direction="out").rows
+    assert [row.cents for row in rows] == [-500, -600]
+
+
 def test_a_remembered_balance_is_asked_about_and_a_remembered_amount_is_not():
     with pytest.raises(ColumnQuestionError):
         read(FEES, mappings=read(FEES, columns="4=amount").mappings)
