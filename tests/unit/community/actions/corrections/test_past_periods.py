@@ -311,6 +311,15 @@ def test_a_replacement_adopts_only_edits_after_the_cancellation(books, setting, 
     assert books.codes == ["setting_differs" if edits_first else "setting_adopted"]
 
 
+@pytest.mark.parametrize(("price", "cents"), [("{2026-11-29 = 20}", 320), (20, 192)])
+def test_closing_warns_of_an_edited_price_only_if_it_is_not_billed(tmp_path, price, cents):
+    office = new_office(tmp_path, write_table())
+    take(office, *(day_file(tmp_path, day) for day in DAYS))
+    books = Books(edit_settings(office, shared=price).folder)
+    assert books.close(NOVEMBER)["Ada", "invoice"] == cents
+    assert ("setting_differs" in books.codes) == (cents == 192)
+
+
 def test_a_payout_counts_towards_the_replacement_of_its_credit_note(books):
     key, today = unlock(books.folder / KEY), date(2027, 2, 3)
     path = statement(books.folder.parent, ("2027-0003", "-1,60"))

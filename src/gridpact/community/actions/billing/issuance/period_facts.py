@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -20,12 +20,14 @@ from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.governance.vat_checks import check_vat
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
+from gridpact.community.readings.day_prices import PriceRule
 from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
     from datetime import date
 
+    from gridpact.community.facts.base import Difference
     from gridpact.community.office import Office
 
 
@@ -71,7 +73,7 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
     facts = get_mode(office).read_facts()
     is_closed = period in facts.closed
     adopted, kept = (
-        split_differences(facts, period) if is_closed else ([], list_differences(facts, period))
+        split_differences(facts, period) if is_closed else ([], _list_kept_prices(facts, period))
     )
     if not is_closed or any(name == period for _, name in facts.unreplaced):
         yield from check_fees(office, period)
@@ -111,3 +113,13 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
                 names=", ".join(facts.people[member].member.name for member in accepted),
             )
             yield Finding("fees_accepted", Level.NOTE, text)
+
+
+def _list_kept_prices(facts: BillingFacts, period: str) -> list[Difference[Any]]:
+    """Return the differences of an open period that remain once its outdated days are settled."""
+    rule = PriceRule(facts.office)
+    return [
+        item
+        for item in list_differences(facts, period)
+        if any(rule.choose(day) != sides.present for day, sides in item.by_day.items())
+    ]
