@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 FILE = "member-columns.json"
 FEE = "fee"
 """The field of a column with fee groups."""
+MANDATE_DATE = "mandate date"
 _LEAVING = re.compile(
     r"austritt|ausgetreten|ausgeschieden|auszug|kündig|abmeld|abgemeldet|beendet|(?<!sp)ende\b"
     r"|\bbis\b|\b(end|exit|left|until|last day)\b|leav|terminat|cancel"
@@ -66,12 +67,12 @@ class ColumnQuestion(NamedTuple):
 
     column: str
     field: str
-    """The field that it looks like: `from`, `to`, `payment`, `FEE` or a point's term."""
+    """The field that it looks like: `from`, `to`, `payment`, `FEE`, `MANDATE_DATE` or a term."""
 
     @property
     def is_advisory(self) -> bool:
         """Whether it stops no strict caller, because version 0.4.0 did not ask it."""
-        return self.field in _TERMS
+        return self.field in {*_TERMS, MANDATE_DATE}
 
     @property
     def doubt(self) -> Message:
@@ -86,6 +87,12 @@ class ColumnQuestion(NamedTuple):
             return Message(
                 "Column {column} looks like a share, a participation factor or a price, but is "
                 "not used. It has no effect on the bills.",
+                column=shown(self.column),
+            )
+        if self.field == MANDATE_DATE:
+            return Message(
+                "Column {column} looks like the date of a mandate, but is not used. Members "
+                "without that date are not debited.",
                 column=shown(self.column),
             )
         if self.field == "payment":
@@ -110,7 +117,8 @@ class ColumnQuestion(NamedTuple):
     def message(self) -> Message:
         """The doubt, with the options that answer it in a terminal."""
         fields = self.field, IGNORE
-        answers = " or ".join(f'--column "{self.column}={field}"' for field in fields)
+        column = " ".join(self.column.split())  # Nobody can type a heading's line break.
+        answers = " or ".join(f'--column "{column}={field}"' for field in fields)
         return verbatim(f"{self.doubt} Add {answers}.").in_browser(self.doubt)
 
 
@@ -210,6 +218,8 @@ def ask_about_columns(
             yield ColumnQuestion(name, "to")
         elif _JOINING.search(spellings) and has_missing_days(name, "from"):
             yield ColumnQuestion(name, "from")
+        elif "mandat" in spellings and has_missing_days(name, "signed"):
+            yield ColumnQuestion(name, MANDATE_DATE)
         # A column such as "Beitrag bezahlt am" records payments, and says nothing about fees.
         elif _FEE_GROUP.search(spellings) and differs_between_rows(name) and not has_days(name):
             yield ColumnQuestion(name, FEE)

@@ -57,10 +57,13 @@ def reconcile_zone(
             stated=other,
             zone=usual,
         )
-        answers = {
-            Message("times in {zone}, as the file suggests", zone=other): {"stated_zone": "use"},
-            Message("times in {zone}, as usual", zone=usual): {"stated_zone": "ignore"},
-        }
+        own = Message("times in {zone}, as the file suggests", zone=other)
+        former = Message("times in {zone}, as usual", zone=usual)
+        if not stated:
+            question = Message("the file states no time zone, unlike the last one of its format")
+            own = Message("local times in {zone}", zone=other)
+            former = Message("times in {zone}, as in the last file", zone=usual)
+        answers = {own: {"stated_zone": "use"}, former: {"stated_zone": "ignore"}}
         raise UndecidedError(question, answers)
     zone = stated if is_used else time.zone
     return replace(profile, time=replace(time, zone=zone, stated_zone=stated))

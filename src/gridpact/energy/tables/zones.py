@@ -55,6 +55,8 @@ def find_stated_zone(
     texts += re.findall(clause.format("|".join(map(re.escape, names))), title)
     general = _list_statements(title)
     general += re.findall(clause.format("time|timestamp|zeit|uhrzeit"), title)
+    # "Load profile, November 2026 (UTC)" is about the rows, unless its line has a time of day.
+    general += re.findall(r"(?m)^(?![^\n]*\d:\d\d)[^\n]*\w [(\[]((?:in )?UTC)[)\]]$", title)
     is_local = any(map(_LOCAL.search, names))
     texts += [text for text in general if not (is_local and _find_zone(text) == "UTC")]
     return next(filter(None, map(_find_zone, texts)), "")

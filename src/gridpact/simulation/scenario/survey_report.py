@@ -61,7 +61,7 @@ def describe_assumptions(participants: Sequence[Participant]) -> list[str]:
         lines.append(
             f"The generation of {_name_some(gross)} counts as a plant behind the meter, whose "
             "energy the household uses first. If the numbers are the two registers of the "
-            "connection, write import and export instead of load and pv"
+            "connection, write import and export instead of load and pv in scenario.toml"
         )
     producers = [
         member.id

@@ -35,6 +35,14 @@ def test_a_column_on_which_money_may_depend_is_asked_about(tmp_path, column, cel
     assert (ben.holdings[0].last_day.year == 2026) == (field == "to")
 
 
+def test_an_unused_mandate_date_is_asked_about(tmp_path):
+    text = f'Name;IBAN;"SEPA-Mandat\nseit"\nAda;{MANDATE}'
+    (question,) = read_table(tmp_path, text).questions
+    assert question.is_advisory
+    table = read_table(tmp_path, text, chosen={"SEPA-Mandat seit": question.field})
+    assert (table.questions, bool(table.members[0].mandate)) == ([], True)
+
+
 def test_an_overlap_names_the_unused_leaving_date_that_would_end_it(tmp_path):
     text = f"Name;Messpunkt;von;Gekündigt per\nAda;{ADA};;30.11.2026\nBen;{ADA};01.12.2026;"
     with pytest.raises(InputError, match="Gekündigt per=to"):

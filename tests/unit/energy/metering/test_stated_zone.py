@@ -45,6 +45,7 @@ def list_offsets_h(data):
         ("# time in UTC; local_time in Europe/Athens\nlocal_time", PLAIN, 3),
         ("Zeitzone: America/Chicago\ntime", PLAIN, -5),
         ("Time zone: +05:00\ntime", PLAIN, 5),
+        ("Lastgang Juni 2025 (UTC)\ntime", PLAIN, 0),
         ("HourUTC", PLAIN, 0),
         ("time (GMT/BST)", PLAIN, 1),
         ("time,timezone", PLAIN + ",UTC", 0),

@@ -291,7 +291,10 @@ def _check_table(office: Office, update: Update) -> list[Finding]:
     notes += (item.finding.message for item in questions if item not in raised)
     if update.unused:  # Those that may matter are `column_doubtful` too.
         notes.append(
-            Message("columns that are not used: {columns}", columns=", ".join(update.unused))
+            Message(
+                "columns that are not used: {columns}",
+                columns=", ".join(update.unused).replace("\n", " "),
+            )
         )
     return [
         *list_findings("member_remark", Level.NOTE, notes),

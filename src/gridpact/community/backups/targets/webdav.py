@@ -37,7 +37,7 @@ _NO_WEBDAV = Message("This is not the address of a WebDAV folder. Copy it from y
 _SLOW = Message("The server does not answer in time. Try again later.")
 _LOGIN = Message(
     "The server rejects the login or does not allow writing. Check the user name and the password; "
-    "many providers need an app password."
+    "many providers need an app password. To store a new password, choose the target again."
 )
 _FULL = Message("The target is full. Free some space there.")
 _MISSING = Message("The server has no such folder. Check the address.")
