@@ -293,6 +293,12 @@ def _describe(
         units=_join_with_and(sorted(units)),
     )
     parts = [sender, contents]
+    is_detected = profile.sender == SENDER and choice.basis != "confirmed"
+    has_intervals = all(rule.values == "interval" for rule in profile.columns)
+    if is_detected and has_intervals and profile.time.kind in {"timestamp", "unix"}:
+        # The first and last row often decide this, and mislead if someone has cut the file.
+        is_end = profile.time.label == "end"
+        parts.append(Message("read as end times") if is_end else Message("read as start times"))
     if profile.time.zone.startswith(("+", "-")):
         parts.append(Message("its clock is UTC{offset} all year", offset=profile.time.zone))
     elif profile.time.zone and profile.time.zone == profile.time.stated_zone:

@@ -23,6 +23,7 @@ from gridpact.energy.metering.clock_changes import (
 )
 from gridpact.energy.metering.detection.vocabulary import NO_VALUE
 from gridpact.energy.tables.calendar import local_text
+from gridpact.energy.tables.row_order import rewrite_closing_midnights
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
 
 if TYPE_CHECKING:
@@ -106,6 +107,11 @@ class Timeline:
         self._clock = create_clock(UTC if rules.fixed_day else rules.zone)
         texts = pl.Series(labels.texts, dtype=pl.String)
         self._times = self._clock.times(texts)
+        if rules.label is IntervalLabel.END:
+            codes = labels.codes.astype(np.int64)
+            ends = rewrite_closing_midnights(texts, self._clock.guesses(self._times), codes)
+            if ends is not texts:
+                self._times = self._clock.times(ends)
         groups = dict.fromkeys(channel.group for channel in layout.channels)
         self._rows = {group: self._oldest_first(group.rows) for group in groups}
         self.interval_s = (

@@ -101,6 +101,7 @@ def survey(
         *report.truncate_lines([str(file_format.description) for file_format in data.formats]),
         *report.truncate_lines(notes),
         *day_notes,
+        *report.truncate_lines(_list_member_warnings(data, draft)),
         *report.describe_totals(draft.participants, profiles),
         *report.describe_partial_members(draft.participants),
         *report.describe_assumptions(draft.participants),
@@ -112,6 +113,27 @@ def survey(
         ),
     )
     return Survey({**contents, SCENARIO: draft.to_toml(folder)}, findings, profiles)
+
+
+def _list_member_warnings(data: MeterData, draft: Draft) -> list[str]:
+    """Name the meters that the scenario lacks, and the plants that may be wind turbines."""
+    members = {member.name for member in draft.participants}
+    warnings = [
+        f"! {meter} is not in the scenario, because its readings begin after {draft.days[-1]}. "
+        "To include it, give files that cover the same period"
+        for meter in dict.fromkeys(series.meter for series in data.series)
+        if meter not in members
+    ]
+    if any(file.profile.sender in PLANT_MODELS for file in data.formats):
+        hours = local_hours(data.starts_s, parse_zone(draft.time_zone))
+        for member in draft.participants:
+            plant = member.series.get("pv")
+            if plant and plant.energy_wh.any() and not is_solar(hours, plant.energy_wh):
+                warnings.append(
+                    f"! {member.id} generates at night, but counts as solar. For a wind turbine, "
+                    'write technology = "wind-onshore" in its [[participant]]'
+                )
+    return warnings
 
 
 def _load(contents: Mapping[str, str]) -> Profiles:
@@ -207,7 +229,7 @@ def _list_participants(data: MeterData, days: range, time_zone: str) -> list[Par
         keys = _assign_keys(by_role)
         whole = _find_whole_days(data, keys.values())
         if whole and whole[0] > days[-1]:
-            continue  # The report names the days beyond the scenario's limit.
+            continue  # The report names such a meter.
         unique_id, numbers = id_of(meter), count(2)
         while unique_id in participants:
             unique_id = f"{id_of(meter)[: ID_LENGTH_MAX - 3]}-{next(numbers)}"

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, verbatim
 from gridpact.energy.metering.detection import redundancy, roles
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.appliances import check_appliances
@@ -138,12 +138,11 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     redundancy.check_addends(channels)
     used = roles.in_use(channels)
     if not used:
-        raise reject(
-            table,
-            Message(
-                "no column holds energy; its columns: {columns}", columns=", ".join(table.header)
-            ),
+        message = Message(
+            "no column holds energy; its columns: {columns}", columns=", ".join(table.header)
         )
+        remedy = "if one does, add --set 'columns.NAME=import', or else leave the file out"
+        raise reject(table, verbatim(f"{message}; {remedy}").in_browser(message))
     infer_units(table, channels, axis.interval_s, settings)
     registers = all(channel.is_register for channel in used)
     # The profile must not fit a later file whose title or name states another direction or unit.

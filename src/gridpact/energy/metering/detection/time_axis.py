@@ -22,6 +22,7 @@ from gridpact.energy.metering.series_names import SUM
 from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.tables.row_order import find_mixed_dates, rewrite_closing_midnights
 from gridpact.energy.tables.table import missing_columns
 from gridpact.energy.tables.time_notations import PVGIS_TIME, is_compact
 from gridpact.energy.tables.zones import ZONE_KEY, find_stated_zone, may_be_local
@@ -144,7 +145,7 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
         table,
         Message(
             "no column holds times; its columns: {columns}; write times such as 2024-06-01 00:15 "
-            "or 01.06.2024 00:15",
+            "or 01.06.2024 00:15, or leave the file out if it holds no readings",
             columns=shown(", ".join(table.header)),
         ),
     )
@@ -194,6 +195,17 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     )
     texts = pl.Series(labels, dtype=pl.String)
     times_s = clock.guesses(clock.times(texts))
+    if (row := find_mixed_dates(times_s[codes], parse_zone(zone or user_zone))) is not None:
+        message = Message(
+            "day and month change places between {first} and {second}; export the file again, "
+            "and do not save it in a spreadsheet",
+            first=shown(stamps[row]),
+            second=shown(stamps[row + 1]),
+        )
+        raise reject(table, message)
+    if (ends := rewrite_closing_midnights(texts, times_s, codes)) is not texts:
+        labels = ends.to_list()
+        times_s = clock.guesses(clock.times(ends))
     if numbered:
         name, interval_s = numbered
         column = data.text(name)
