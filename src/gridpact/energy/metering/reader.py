@@ -246,7 +246,14 @@ def _share_standard_time(
         profile, zone = table.choice.profile, zones.get(tuple(table.table.header))
         if zone and not profile.time.zone:
             choice = table.choice._replace(profile=apply_settings(profile, {"time_zone": zone}))
-            placed[index] = _place(table.table, choice, options, policy)
+            # A file that repeats an hour in autumn follows the local clock, whatever others do.
+            strict = read_policy({})
+            is_local = (
+                _place(table.table, choice, options, strict).problems.problems()
+                and not _place(table.table, table.choice, options, strict).problems.problems()
+            )
+            if not is_local:
+                placed[index] = _place(table.table, choice, options, policy)
 
 
 def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPolicy) -> _PlacedTable:
@@ -298,7 +305,9 @@ def _describe(
     if is_detected and has_intervals and profile.time.kind in {"timestamp", "unix"}:
         # The first and last row often decide this, and mislead if someone has cut the file.
         is_end = profile.time.label == "end"
-        parts.append(Message("read as end times") if is_end else Message("read as start times"))
+        label = Message("read as end times") if is_end else Message("read as start times")
+        remedy = f"if wrong, --set label={'start' if is_end else 'end'}"
+        parts.append(verbatim(f"{label} ({remedy})").in_browser(label))
     if profile.time.zone.startswith(("+", "-")):
         parts.append(Message("its clock is UTC{offset} all year", offset=profile.time.zone))
     elif profile.time.zone and profile.time.zone == profile.time.stated_zone:

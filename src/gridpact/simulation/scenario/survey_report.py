@@ -78,7 +78,8 @@ def describe_assumptions(participants: Sequence[Participant]) -> list[str]:
     assumed = [m.id for m in participants if not all(s.role_is_stated for s in m.series.values())]
     if assumed:
         lines.append(
-            f"The files state no direction for {_name_some(assumed)}, so it counts as consumption"
+            f"The files state no direction for {_name_some(assumed)}, so it counts as consumption. "
+            "For a plant, add --set 'FILE:columns.NAME=generation'"
         )
     return lines
 

@@ -148,7 +148,7 @@ def test_a_column_counts_that_is_empty_in_the_first_rows(
     wh = sum(round(1000 * small(hour)) for hour in range(empty, 144))
     assert sums(result)["lea"] == (f"{wh / 1000:.1f} kWh", NOTHING)
     assert sorted(sums(result)) == ["ada", "lea"]
-    assert result.findings[0].endswith("in kWh; read as start times; not used: Ben kWh (empty)")
+    assert result.findings[0].endswith("; not used: Ben kWh (empty)")
 
 
 @pytest.mark.parametrize("days", [1, 6])

@@ -92,11 +92,14 @@ def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions
         channel.role = words.role_in(" ".join(channel.where.values())) or words.role_in(
             channel.text
         )
-        names = (channel.name, channel.column, *channel.where.values())
+        names: tuple[str, ...] = (channel.name, channel.column, *channel.where.values())
         chosen = settings.get(channel.name) or next(
             (role for key, role in settings.items() if any(matches(key, name) for name in names)),
             None,
         )
+        if len(channels) == 1 and channel.name in words.CONSUMPTION and not channel.owner:
+            # The slash of "Verbrauch / kWh" introduces the unit, unlike that of "ct / kWh".
+            names = tuple(name.removesuffix(" / kWh") for name in names)
         if chosen:
             channel.role, channel.is_chosen = chosen, True
         elif any(text in words.OTHER_QUANTITY for text in names):

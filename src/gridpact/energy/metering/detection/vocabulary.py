@@ -66,12 +66,12 @@ def separate_words(text: str) -> str:
 EXPORT = Words(
     r"export|ein(?:ge)?speis|r(?:ü|ue)ck(?:speis|liefer)|feed.?in|\bfed\b|surplus|excedent|vertid"
     r"|inje[ckç]t?|inyec|(?:ü|ue)berschuss|return|teruglever|immission|immess|to.?grid|inmat|oddan"
-    r"|\brev(?:erse)?(?= (?:k?wh|energy|active))"
+    r"|võrku|\brev(?:erse)?(?= (?:k?wh|energy|active))"
     r"|\b2\.(?:8|9|29)\.\d+|\ba-(?!\w)|(?<!\w)-a\b"
 )
 IMPORT = Words(
     r"import|bezug|bezogen|soutir|from.?grid|entnahme|entnommen|afname|offtake|preliev|prelev"
-    r"|purchased|\b(?:fwd|forward)(?= (?:k?wh|energy|active))"
+    r"|purchased|võrgust|\b(?:fwd|forward)(?= (?:k?wh|energy|active))"
     r"|\btaken\b|\blevering|uttag|pobran|pobór|\b1\.(?:8|9|29)\.\d+|\ba\+(?!\w)|(?<!\w)\+a\b"
 )
 TWO_SIDED = Words(r"lieferung|geliefert|abgabe|delivered|received")
@@ -80,7 +80,7 @@ DATA_EXPORT = Words(r"export")
 """The word "export", which in a file's name or title usually means a download of data."""
 CONSUMPTION = Words(
     r"verbrauch|consum|consom|\bconso\b|\bload|demand|verbruik|f[oö]rbru[gk]|kulutus|zużyci"
-    r"|(?<!production)(?<!production )usage"
+    r"|(?<!production)(?<!production )usage|tarbi(?:tud|mine)"
 )
 PRODUCTION = Words(r"erzeug|produ|\bprod\b|opwek|tuotanto")
 """Words for production. DSOs cannot see behind the meter, and so use them for the export."""

@@ -2,6 +2,7 @@
 
 from datetime import datetime, timedelta
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 from tests.unit.apps.cli.small_run import call
@@ -10,7 +11,7 @@ from gridpact.inputs import load_profiles, load_scenario
 
 HOUR = timedelta(hours=1)
 STARTS = [datetime.fromisoformat("2024-06-01") + n * HOUR for n in range(14 * 24)]
-ENERGY_WH = [200 + n * 37 % 401 for n in range(len(STARTS))]
+ENERGY_WH = [200 + n * n * 37 % 401 for n in range(len(STARTS))]
 
 
 def write_meter(folder: Path, labels: list[str], column: str = "Consumption Wh") -> Path:
@@ -61,3 +62,28 @@ def test_a_modelled_plant_that_runs_at_night_gets_a_warning(tmp_path: Path, nigh
     result = call("init", tmp_path / "street", "--from", ada, plant)
     assert result.code == 0, result.err
     assert ("wind-onshore" in result.out) == bool(night_kw)
+
+
+@pytest.mark.parametrize(
+    ("column", "code"),
+    [("Verbrauch / kWh", 0), ("Tarbitud energia (võrgust) / kWh", 0), ("Usage charge / kWh", 2)],
+)
+def test_a_slash_may_introduce_the_unit(tmp_path: Path, column: str, code: int) -> None:
+    path = write_meter(tmp_path, list(map(str, STARTS)), column)
+    assert call("init", tmp_path / "street", "--from", path, "--set", "unit=wh").code == code
+
+
+def test_a_file_in_local_time_keeps_it_beside_one_in_standard_time(tmp_path: Path) -> None:
+    first = datetime.fromisoformat("2024-03-30T00:00+01:00")
+    expected = []
+    for factor, (name, zone) in enumerate({"ada": "Europe/Berlin", "ben": "Etc/GMT-1"}.items(), 1):
+        energy_wh = [factor * (200 + n * n * 37 % 401) for n in range(214 * 24)]
+        rows = [
+            f"{(first + n * HOUR).astimezone(ZoneInfo(zone)):%Y-%m-%d %H:%M},{wh}"
+            for n, wh in enumerate(energy_wh)
+        ]
+        (tmp_path / f"{name}.csv").write_text("\n".join(["time,Consumption Wh", *rows]))
+        expected.append(energy_wh)
+    result = call("init", tmp_path / "street", "--from", *sorted(tmp_path.glob("*.csv")))
+    assert result.code == 0, result.err
+    assert list(map(list, load_profiles(load_scenario(tmp_path / "street")).load_wh)) == expected
