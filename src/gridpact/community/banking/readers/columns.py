@@ -38,7 +38,8 @@ _UNIT = re.compile(
 _DOUBT = Message(
     "The columns of the date and the amount are not certain. Name them once by title or number: "
     "add --column NAME=date, and either --column NAME=amount or --column NAME=debit (money paid) "
-    "--column NAME=credit (money received)."
+    "--column NAME=credit (money received). If all rows are money paid, also add "
+    "--direction out."
 ).in_browser(Message("The columns of the date and the amount are not certain."))
 
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from gridpact.community.banking.readers.amounts import cents_of, currencies_of, parse_amount
 from gridpact.community.banking.readers.arithmetic import find_reading, follows_amounts
 from gridpact.community.banking.readers.cells import Row
-from gridpact.community.banking.readers.dates import parse_booking_date, parse_date
+from gridpact.community.banking.readers.dates import parse_date
 from gridpact.community.banking.readers.direction import sign_of_mark
 from gridpact.community.banking.readers.layout import Layout
 
@@ -56,7 +56,7 @@ def add_money(layout: Layout, sample: Sequence[Row], names: Mapping[str, int]) -
     # Whole numbers without a sign may be ids, and a counter adds up like a balance.
     certain = [column for column in numeric if re.search("[-.,]", "".join(filled[column]))]
     money = {column: [row.read_cents(column) for row in sample] for column in numeric}
-    reading = find_reading(money, names, _find_date_step(layout, sample))
+    reading = find_reading(money, names, layout.find_date_step(sample))
     if reading is None or not {reading.credit, reading.debit, reading.balance} & {*certain}:
         # A second money column may be the real amount, and whole numbers may be the other half.
         columns = [column for column in certain if column != names.get("balance")]
@@ -131,11 +131,3 @@ def _list_cells(rows: Sequence[Row], columns: Sequence[int]) -> dict[int, list[s
         for column in columns
         if (cells := [row.cell(column) for row in rows if row.cell(column)])
     }
-
-
-def _find_date_step(layout: Layout, rows: Sequence[Row]) -> int:
-    """Return 1 if the first row is certainly older than the last, -1 if it is newer, or else 0."""
-    dates = [days for row in rows if (days := parse_booking_date(row.cell(layout.column("date"))))]
-    first, last = (dates[0], dates[-1]) if dates else ({}, {})
-    steps = {(first[o] < last[o]) - (first[o] > last[o]) for o in first.keys() & last.keys()}
-    return steps.pop() if len(steps) == 1 else 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from itertools import pairwise
 
 from gridpact.community.banking.readers.amounts import parse_amount
 from gridpact.community.banking.readers.cells import Row
@@ -161,11 +162,28 @@ def _question_unsigned(
     )
     # A column that a person has chosen as the amount may hold only debits.
     is_answered = bool(layout.key and options.direction)
-    if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1 or is_answered:
+    may_be_debits |= is_answered or (not options.is_replay and _lowers_balance(layout, rows))
+    if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1:
         return _question(
             rows[0], Message("No amount has a sign, and no column states a direction.")
         )
     return None
+
+
+def _lowers_balance(layout: Layout, rows: Sequence[Row]) -> bool:
+    """Tell whether a column runs like a balance only if all amounts are money out."""
+    step = layout.find_date_step(rows)
+    for column in layout.columns("balance") or (layout.other_columns if layout.key else ()):
+        moves = [(layout.read_written_cents(row), row.read_cents(column) or 0) for row in rows]
+        signs = {
+            sign
+            for order in ([moves[::step]] if step else [moves, moves[::-1]])
+            for sign in (1, -1)
+            if all(new - old == sign * cents for (_, old), (cents, new) in pairwise(order))
+        }
+        if signs == {-1}:
+            return True
+    return False
 
 
 def _question(row: Row, doubt: Message) -> InputError:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
 
 from gridpact.community.banking.readers.amounts import parse_amount
@@ -69,6 +69,14 @@ class Layout:
     def has_date(self, row: Row) -> bool:
         """Tell whether a row has a booking date."""
         return bool(parse_booking_date(row.cell(self.column("date"))))
+
+    def find_date_step(self, rows: Sequence[Row]) -> int:
+        """Return 1 if the first row is certainly older than the last, -1 if newer, or else 0."""
+        column = self.column("date")
+        dates = [days for row in rows if (days := parse_booking_date(row.cell(column)))]
+        first, last = (dates[0], dates[-1]) if dates else ({}, {})
+        steps = {(first[o] < last[o]) - (first[o] > last[o]) for o in first.keys() & last.keys()}
+        return steps.pop() if len(steps) == 1 else 0
 
     def has_amount(self, row: Row) -> bool:
         """Tell whether a row has an amount, a debit or a credit."""

@@ -77,7 +77,7 @@ def read_and_answer(text, answers):
         try:
             return [(row.day, row.cents) for row in read(text, **given).rows], given
         except InputError as error:
-            option = "direction" if "--direction" in str(error) else "columns"
+            option = "direction" if "--direction in" in str(error) else "columns"
             is_question = option == "direction" or isinstance(error, ColumnQuestionError)
             if not is_question or option not in answers.keys() - given.keys():
                 return str(error), given
@@ -117,9 +117,19 @@ def test_unreadable_amounts_do_not_leave_their_role_to_the_balance(text, amount)
 
 
 def test_a_chosen_column_of_debits_follows_the_stated_direction():
-    text = "Tag;Text;Raus;Topf\n07.12.2026;Porto 1;5;1055,00\n08.12.2026;Porto 2;6;1049,00"
-    rows = read(text, columns="Raus=amount", direction="out").rows
-    assert [row.cents for row in rows] == [-500, -600]
+    rows = read("Tag;Text;Raus\n07.12.2026;Porto 1;5", columns="Raus=amount", direction="out").rows
+    assert [row.cents for row in rows] == [-500]
+
+
+@pytest.mark.parametrize("header", ["Tag;Text;Zqa;Zqb", "Datum;Text;Betrag;Saldo"])
+@pytest.mark.parametrize("second", [5, 6])
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("sign", [1, -1])
+def test_unsigned_amounts_are_asked_about_if_the_balance_falls(header, second, order, sign):
+    rows = ["17.12.2026;Item 1;5;1055,00", f"18.12.2026;Item 2;{second};{1055 + sign * second},00"]
+    text = "\n".join([header, *rows[::order]])
+    entries, _ = read_and_answer(text, {"columns": "3=amount", "direction": "out"})
+    assert [cents for _, cents in entries[::order]] == [sign * 500, sign * second * 100]
 
 
 def test_a_remembered_balance_is_asked_about_and_a_remembered_amount_is_not():

@@ -137,7 +137,10 @@ def test_lists_each_row_that_moves_no_money():
         ("Date,Amount|2026-07-15,-$1.00", ":2: The currency is"),
         ("Währung;CHF|Datum;Betrag|15.07.2026;1,00", ":1: The currency is 'CHF'"),
         ("Anfangssaldo;1,00|Datum;Betrag|15.07.2026;1,00|Endsaldo;3,00", ":4: The opening balance"),
-        ("Date,Amount,Balance|2026-07-15,12,112|2026-07-16,18,94", "does not follow"),
+        (
+            "Date,Amount,Balance|2026-07-15,12,112|2026-07-16,18,94|2026-07-17,7,101",
+            "does not follow",
+        ),
     ],
 )
 def test_rejects_a_file_with_the_row_at_fault(text, error):
