@@ -24,6 +24,7 @@ from gridpact.community.views.energy_history.service import History
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.view import read_ledger
 
+MEASURED_TABLE = os.environ.get("GRIDPACT_CITYLEARN")
 MEMBERS = [f"m{number}" for number in range(1, 18)]
 PRODUCERS, CONSUMERS = MEMBERS[:13], MEMBERS[13:]
 LOWEST, MIDDLE, HIGHEST = 80_000, 175_000, 270_000
@@ -43,8 +44,7 @@ def at(number, hour=0):
 @cache
 def read_net_wh():
     """Return each home's import less export in March and April, by slot start."""
-    path = os.environ.get("GRIDPACT_CITYLEARN")
-    hours = _read_measured_kwh(Path(path)) if path else _invent_kwh()
+    hours = _read_measured_kwh(Path(MEASURED_TABLE)) if MEASURED_TABLE else _invent_kwh()
     return {
         at(-30, hour): [
             round(1000 * (load - pv * (member in PRODUCERS)))

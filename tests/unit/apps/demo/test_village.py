@@ -32,6 +32,7 @@ from gridpact.community.payments.balances import dues
 from gridpact.community.views.trading.certificates import read_certificates
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, SlotState
+from gridpact.lab.demo_village.device_log import list_device_slots
 from gridpact.lab.demo_village.history import write_history
 from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, TRADING_DAY, ZONE, list_households
 from gridpact.ledger.days.trading import TradedDay, traded_key
@@ -201,8 +202,10 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     live = site.folder.history.read_community_slots(TRADING_DAY)
     assert live[-1].start_s == at(8, 30)
     asyncio.run(node.run_until(at(27)))
-    # The battery's plan sells after sunset, which following the meter would never do.
-    assert any(slot.sold_wh for slot in list_slots(folder, BATTERY) if slot.start_s >= at(22))
+    # The battery's plan sells stored energy, which following the meter would never do.
+    sales = {(BATTERY, slot.start_s) for slot in list_slots(folder, BATTERY) if slot.sold_wh}
+    devices = list_device_slots(folder, at(8), at(24))
+    assert sales & {(f"m{slot.number}", slot.start_s) for slot in devices if slot.battery_wh < 0}
     # The file has settled the day as the devices had shown it, and has the silent meter's values.
     settled = site.folder.history.read_community_slots(TRADING_DAY)
     assert (len(settled), settled[31].sold_wh) == (96, live[31].sold_wh)
