@@ -152,6 +152,15 @@ def test_many_files_are_taken_and_the_limit_is_named(office):
     assert "at most 5,000 files" in upload(uploads.FILES_MAX + 1).text
 
 
+def test_a_newly_stated_zone_is_a_choice_without_totals(office, tmp_path):
+    path = day_file(tmp_path, DAY)
+    press(office, send_files(office, PATH, path), IMPORT)
+    path = day_file(tmp_path, DAY - timedelta(1))
+    path.write_text("Zeitzone: UTC\n" + path.read_text())
+    options = re.findall(r'<div class="grow"><b>(.*?)</b>', send_files(office, PATH, path).text)
+    assert [("UTC" in text, "kWh" in text) for text in options] == [(True, False), (False, False)]
+
+
 def test_an_ambiguous_file_offers_a_choice_that_is_remembered(own, office, tmp_path):
     page = send_files(office, PATH, ambiguous_file(tmp_path, DAY))
     assert "Which interpretation is right?" in office.get(f"{page.url}?choice=9").text
