@@ -91,6 +91,8 @@ def describe_answer(interpretation: Interpretation) -> str:
     flags = " ".join(
         f"--set {shlex.quote(f'{key}={value}')}" for key, value in interpretation.settings.items()
     )
+    if any(key.endswith("stated_zone") for key in interpretation.settings):
+        return f"{interpretation.description}: {flags}"  # A zone does not change the totals.
     return (
         f"{interpretation.description} (import {interpretation.import_wh / 1000:,.1f} kWh, "
         f"export {interpretation.export_wh / 1000:,.1f} kWh): {flags}"
