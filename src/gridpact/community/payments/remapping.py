@@ -1,4 +1,4 @@
-"""The correction of bank entries that were read with a wrong mapping of a table's columns."""
+"""The correction of bank entries that were read from a table with wrong columns or signs."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from gridpact.community.banking.readers.direction import ask_for_direction
 from gridpact.community.database.bank import State
 from gridpact.community.database.statements import read_mapping_history
 from gridpact.community.findings import Finding, Level
@@ -26,11 +27,14 @@ def void_misread_entries(
     books: Reconciliation,
     statements: Sequence[Statement],
     read_again: Callable[[dict[str, str], str], Sequence[Statement]],
+    stated_direction: str | None,
 ) -> list[Finding]:
-    """Take back the entries that earlier mappings have made of the rows of one file.
+    """Take back the entries that earlier mappings or directions have made of one file's rows.
 
     Args:
         read_again: reads the file with other mappings, and a direction for amounts without a sign.
+    Raises:
+        InputError: the file was read in the other direction before, and none is stated now.
     """
     current, misread = _count_rows(statements), set[int]()
     for key, mapping in {pair for item in statements for pair in item.mappings.items()}:
@@ -49,13 +53,39 @@ def void_misread_entries(
                 if entry.is_from_bank and wrong[row]:
                     wrong[row] -= 1
                     misread.add(entry.id)
+    reversed_ids = _find_reversed_entries(books, statements, read_again) - misread
+    if reversed_ids and not stated_direction:
+        doubt = Message("This row was imported with the opposite direction before.")
+        raise ask_for_direction(books.entries[min(reversed_ids)].row.place, doubt)
+    misread |= reversed_ids
     void_entries(books, misread)
     text = Message(
-        "These entries were read from the same rows with other columns, and are taken back with "
-        "their bookings: {entries}.",
+        "These entries were read from the same rows with other columns or another direction, and "
+        "are taken back with their bookings: {entries}.",
         entries=", ".join(books.entries[key].label for key in sorted(misread)),
     )
     return [Finding("entries_misread", Level.WARNING, text)] if misread else []
+
+
+def _find_reversed_entries(
+    books: Reconciliation,
+    statements: Sequence[Statement],
+    read_again: Callable[[dict[str, str], str], Sequence[Statement]],
+) -> set[int]:
+    """Return the entries that the same lines gave when they were read in the other direction."""
+    # The place tells a misreading from a real reversal, which is on another line or file.
+    opposites = {(r.place, r.day, -r.cents, r.text) for item in statements for r in item.rows}
+    suspects = {
+        entry.id: entry.row
+        for entry in books.entries.values()
+        if entry.is_from_bank
+        and (entry.row.place, entry.row.day, entry.row.cents, entry.row.text) in opposites
+    }
+    wrong: Counter[tuple[date, int, str]] = Counter()
+    for direction in ("in", "out") if suspects else ():
+        with suppress(InputError):
+            wrong |= _count_rows(read_again({}, direction)) - _count_rows(statements)
+    return {entry_id for entry_id, row in suspects.items() if wrong[row.day, row.cents, row.text]}
 
 
 def suspend_doubtful_entries(

@@ -80,3 +80,25 @@ def test_balances_that_an_earlier_release_booked_are_taken_back(community, store
     assert [cents for cents, _ in list_valid_entries(community)] == [101237, 102437]
     book(community, rows, "--column", "3=amount", "--column", "4=balance")
     assert [cents for cents, _ in list_valid_entries(community)] == [1200, 1200]
+
+
+@pytest.mark.parametrize("header", ["", "Datum;Verwendungszweck;Betrag\n", "Zqa;Zqb;Zqc\n"])
+def test_a_stated_direction_replaces_the_entries_of_the_other_one(community, tmp_path, header):
+    path = tmp_path / "costs.csv"
+    path.write_text(f"{header}15.01.2025;Rechnung 2025-0006;215,47\n16.01.2025;Porto;2,00\n")
+    for direction, sign in [("in", 1), ("out", -1), ("in", 1), ("out", -1), ("out", -1)]:
+        community.json("bank import", path, "--direction", direction)
+        assert [cents for cents, _ in list_valid_entries(community)] == [sign * 21547, sign * 200]
+        assert community.invoices()["2025-0006"]["open_cents"] == 21547 * (sign < 0)
+    assert "--direction" in community.call("bank import", path).err
+    # The same rows in another file may be real refunds.
+    community.json("bank import", path.rename(tmp_path / "refunds.csv"), "--direction", "in")
+    assert [cents for cents, _ in list_valid_entries(community)] == [-21547, -200, 21547, 200]
+
+
+def test_a_reversal_with_a_sign_takes_nothing_back(community, tmp_path):
+    path = tmp_path / "statement.csv"
+    for amount in ("-2,00", "+2,00"):
+        path.write_text(f"Datum;Verwendungszweck;Betrag\n16.01.2025;Porto;{amount}\n")
+        community.json("bank import", path)
+    assert [cents for cents, _ in list_valid_entries(community)] == [-200, 200]

@@ -204,7 +204,9 @@ def draft_booking(
     findings = list(remapping.describe_columns(statements, office.settings.currency))
     for path, content in zip(files, contents, strict=True):
         read_again = partial(_read_file, office, path, {**answers, "columns": None})
-        findings += remapping.void_misread_entries(books, content, read_again)
+        findings += remapping.void_misread_entries(
+            books, content, read_again, answers.get("direction")
+        )
     places: reassignment.Places = defaultdict(list)
     imports = [(statement, books.read(statement.rows)) for statement in statements]
     records = plan_records(office, imports, len(books.stored), today)

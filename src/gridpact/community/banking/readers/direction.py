@@ -57,18 +57,18 @@ def sign_amounts(
             stated.add(1 if cents > 0 else -1)
         if cents and len(stated) > 1:
             doubt = Message("The row is marked both as money in and as money out.")
-            return _use_answer(amounts, options, _question(row, doubt))
+            return _use_answer(amounts, options, ask_for_direction(row.place, doubt))
     if marked:
         return [sign * abs(cents) for sign, cents in zip(marked[0], amounts, strict=True)]
     if rows and stated_signs == {0, 1}:
         # Credit card statements mark only the repayments, and leave spending without a sign.
         doubt = Message("Only some amounts are marked as money in.")
-        answered = _use_answer(amounts, options, _question(rows[0], doubt))
+        answered = _use_answer(amounts, options, ask_for_direction(rows[0].place, doubt))
         own = (amount.sign if (amount := parse_amount(row.cell(column))) else 0 for row in rows)
         return [abs(cents) if sign else cents for sign, cents in zip(own, answered, strict=True)]
     if rows and "card" in layout.roles:
         doubt = Message("Credit card statements often show spending as positive.")
-        return _use_answer(amounts, options, _question(rows[0], doubt))
+        return _use_answer(amounts, options, ask_for_direction(rows[0].place, doubt))
     if rows and not is_signed and (question := _question_unsigned(layout, rows, options)):
         return _use_answer(amounts, options, question)
     return list(amounts)
@@ -160,12 +160,12 @@ def _question_unsigned(
     is_bare = len(rows) > _BARE_ROWS_MAX and not (
         options.use_defaults or layout.columns("remittance", "iban", "account", "payer", "balance")
     )
-    # A column that a person has chosen as the amount may hold only debits.
-    is_answered = bool(layout.key and options.direction)
+    # Only a balance or a column of payers contradicts a person who says that all rows are debits.
+    is_answered = bool(options.direction and (layout.key or not layout.columns("balance", "payer")))
     may_be_debits |= is_answered or (not options.is_replay and _lowers_balance(layout, rows))
     if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1:
-        return _question(
-            rows[0], Message("No amount has a sign, and no column states a direction.")
+        return ask_for_direction(
+            rows[0].place, Message("No amount has a sign, and no column states a direction.")
         )
     return None
 
@@ -186,13 +186,14 @@ def _lowers_balance(layout: Layout, rows: Sequence[Row]) -> bool:
     return False
 
 
-def _question(row: Row, doubt: Message) -> InputError:
+def ask_for_direction(place: str, doubt: Message) -> InputError:
+    """Return the error that asks whether amounts without a sign are money in or money out."""
     message = Message(
         "{doubt} Are amounts without a sign money in or money out? "
         "Add --direction in or --direction out, or download CAMT.053.",
         doubt=doubt,
     ).in_browser(doubt)
-    return rejection(row.place, message)
+    return rejection(place, message)
 
 
 def _use_answer(amounts: Sequence[int], options: ReadOptions, question: InputError) -> list[int]:

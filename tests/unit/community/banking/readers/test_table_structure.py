@@ -128,19 +128,10 @@ def test_uncertain_columns_reject_the_whole_file(text):
         (f"Datum;Betrag;Art|{DAY};+1;S", [100]),
         (f"Datum;Betrag;|{DAY};+1;-", [100]),
         (f"Datum;Betrag;S/H|{DAY};1;H|{DAY};-2;S", [100, -200]),
-        (f"Datum;Betrag;Art|{DAY};1;Booked", [100]),
-        (f"Datum;Betrag;Art|{DAY};1;R 17", [100]),
-        (f"Datum;Betrag;Art|{DAY};1;", [100]),
         (f"Datum;Betrag;Art;Status|{DAY};1;a;Booked|{DAY};-2;a;Pending", [100]),
         (f"Datum;Betrag;Payer;Payee|{DAY};1;A;Us|{DAY};2;B;Us", [100, 200]),
-        (f"Datum;Betrag;Payee|{DAY};1;A|{DAY};2;B", [100, 200]),
-        ("Datum;Betrag" + f"|{DAY};1" * 3, [100] * 3),
-        *(
-            (f"Datum;Betrag;{title}" + f"|{DAY};1;" * 4, [100] * 4)
-            for title in ("Zweck", "IBAN", "Account", "Payer", "Saldo")
-        ),
+        *((f"Datum;Betrag;{title}" + f"|{DAY};1;" * 4, [100] * 4) for title in ("Payer", "Saldo")),
         ("Datum;Betrag;Art" + "".join(f"|{DAY};1;w{word}" for word in "abcdefghi"), None),
-        (f"{DAY};R 17;1,00", [100]),
         (f"{DAY};;1,00", None),
         (f"{DAY};1,00;", None),
         (f"Datum;Wert|{DAY};1,00", None),
@@ -155,6 +146,21 @@ def test_a_direction_is_certain_or_else_asked_for(text, expected):
         assert cents(text) == cents(text, direction="out") == expected
     else:
         assert list_faulty_lines(text) == [":1" if text.startswith(DAY) else ":2"]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *(f"Datum;Betrag;Art|{DAY};1;{cell}" for cell in ("Booked", "R 17", "")),
+        f"Datum;Betrag;Payee|{DAY};1;A|{DAY};1;B",
+        "Datum;Betrag" + f"|{DAY};1" * 3,
+        *(f"Datum;Betrag;{title}" + f"|{DAY};1;" * 4 for title in ("Zweck", "IBAN", "Account")),
+        f"{DAY};R 17;1,00",
+    ],
+)
+def test_a_stated_direction_overrides_the_default(text):
+    assert cents(text) == [100] * text.count(DAY)
+    assert cents(text, direction="out") == [-100] * text.count(DAY)
 
 
 def test_debit_marks_must_be_in_one_column_that_no_payer_can_write():
