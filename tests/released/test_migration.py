@@ -72,6 +72,8 @@ def test_reading_gives_the_recorded_accounts_and_changes_no_file(folder, expecte
 def test_a_migrated_folder_asks_nothing_new_about_its_past(released, folder):
     path = released / "expected.json"
     questions = json.loads(path.read_bytes()).get("questions", []) if path.exists() else []
+    # The question about a plant's own grid connection comes from readings, not from the timeline.
+    questions = [name for name in questions if not name.startswith("full-feed-in:")]
     assert list_questions(folder) == questions
     record_timeline(Office.open(folder), date(2027, 1, 1))
     assert read_timeline(folder)

@@ -6,7 +6,7 @@ import json
 from datetime import datetime
 
 import pytest
-from tests.released import books, consortium, offices
+from tests.released import books, consortium, offices, partners
 from tests.released.accounts import read_accounts, read_recorded
 from tests.released.community import VIENNA, at_time, run, run_office
 from tests.released.recordings import PASSPHRASE, copy_private, list_recordings, name_recording
@@ -69,7 +69,8 @@ def check_restore(released, folder, expected):
     """Restore the encrypted copy, which must have the recorded accounts, documents and question."""
     with at_time("2025-01-12 09:00"):
         restore_from_target(folder, expected["recovery_code"])
-        assert books.list_questions(folder) == expected["questions"] == ["correction"]
+        assert books.list_questions(folder) == expected["questions"]
+        assert "correction" in expected["questions"]
     accounts = read_recorded()[name_recording(released)]
     assert read_accounts(folder / "sonnfeld", accounts["now"]) == accounts
     for path in released.glob("sonnfeld/documents/*/*.pdf"):
@@ -101,3 +102,10 @@ def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
     assert states == {1: "enacted", 2: "rejected", 3: "enacted", 4: "enacted"} | later_proposals
     for home in (consortium.OFFICE, consortium.NEWCOMER):
         audit(folder, expected, home)
+
+
+@pytest.mark.parametrize("released", list_recordings("partners"), ids=name_recording)
+def test_sharing_community_on_validators_bills_its_next_month(folder, expected):
+    check_september(folder, expected)
+    assert partners.resume(folder) == expected["october"]
+    assert len(audit(folder, expected)["predecessors"]) == 2

@@ -78,7 +78,16 @@ def test_the_readme_lists_every_release() -> None:
     assert (
         {path.parent.name for path in FOLDERS}
         == commits
-        >= {"6c60bda", "583b1d35", "bed4719a", "4b147aeb", "c3f893a0", "42ac1a97", "d4c14721f"}
+        >= {
+            "6c60bda",
+            "583b1d35",
+            "bed4719a",
+            "4b147aeb",
+            "c3f893a0",
+            "42ac1a97",
+            "d4c14721f",
+            "dc7f892fa",
+        }
     )
 
 
