@@ -124,25 +124,28 @@ def _print_state(snapshot: Snapshot) -> None:
 
 
 def _describe_periods(snapshot: Snapshot) -> Iterator[str]:
-    """Say of each period that has all its readings whether it can be billed."""
-    from gridpact.community.actions.billing.issuance.readiness import check_readiness
+    """Name the next step of each period that is on the office's to-do list."""
+    from gridpact.community.actions.billing.issuance.readiness import check_periods
     from gridpact.community.office import command_line
-    from gridpact.community.views.billing.monthly_run import list_open_periods
-    from gridpact.community.views.billing.periods import State
+    from gridpact.community.views.billing.periods import State, iterate_periods, select_pending
 
-    today = clock.today(snapshot.office)
-    states = list_open_periods(snapshot, today)
-    complete = [name for name, state in states.items() if state is State.READY]
-    stops = check_readiness(snapshot, complete, today)
-    for period in complete:
-        close = command_line("close", snapshot.office.folder, period)
-        if period not in stops:
-            yield f"{period} has all its readings; check it with `{close} --dry-run`"
-        elif not stops[period]:
-            yield f"{period} is ready to bill: {close}"
+    office = snapshot.office
+    today = clock.today(office)
+    pending = select_pending(office, iterate_periods(snapshot, today) if snapshot.members else ())
+    stops = check_periods(snapshot, pending, today)
+    for period in pending:
+        name = period.name
+        close = command_line("close", office.folder, name)
+        if period.state is not State.READY:
+            title, detail = period.describe_step()
+            yield f"! {title}. {detail} Run `{close}`." if period.bills else f"{title}. {detail}"
+        elif name not in stops:
+            yield f"{name} has all its readings; check it with `{close} --dry-run`"
+        elif not stops[name]:
+            yield f"{name} is ready to bill: {close}"
         else:
-            yield f"! {period} cannot be billed yet: {stops[period][0]}"
-            if count := len(stops[period][1:]):
+            yield f"! {name} cannot be billed yet: {stops[name][0]}"
+            if count := len(stops[name][1:]):
                 yield f"  and {count} more; see `{close} --dry-run`"
 
 

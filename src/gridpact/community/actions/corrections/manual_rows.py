@@ -24,7 +24,7 @@ from gridpact.community.views.corrections.repeats import (
     list_replaced,
 )
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.text.translation import Message, Money, Translator
+from gridpact.core.text.translation import Message, Money, Translator, join_messages
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
@@ -129,12 +129,7 @@ class AddManualRow(Action[ManualRow, int]):
         else:
             with write_database(office.folder) as db:
                 number = insert_manual_row(db, preview)
-        summary = Message(
-            "Row {number} will be on the member's next document, with {amount} before VAT.",
-            number=str(number),
-            amount=Money(preview.cents * NANO_PER_CENT, office.settings.currency),
-        )
-        return ActionOutcome(number, summary)
+        return ActionOutcome(number, _confirm_row(office, preview, number))
 
 
 @dataclass(frozen=True)
@@ -180,6 +175,22 @@ class WithdrawManualRow(Action[ManualRow, None]):
         with write_database(office.folder) as db:
             delete_manual_rows(db, preview.member, preview.id)
         return ActionOutcome(None, Message("Row {number} is withdrawn.", number=str(preview.id)))
+
+
+def _confirm_row(office: Office, row: ManualRow, number: int) -> Message:
+    """Say who pays whom, since the same sign means the opposite on a credit note."""
+    name = payer_named(read_people(office.folder), row.member, "member").member.name
+    amount = Money(abs(row.cents) * NANO_PER_CENT, office.settings.currency)
+    if (row.cents > 0) == (row.kind == "invoice"):
+        effect = Message("{name} owes {amount} before VAT.", name=name, amount=amount)
+    else:
+        effect = Message("{name} gets {amount} before VAT.", name=name, amount=amount)
+    place = (
+        Message("Row {number} will be on the next invoice.", number=str(number))
+        if row.kind == "invoice"
+        else Message("Row {number} will be on the next credit note.", number=str(number))
+    )
+    return join_messages(" ", effect, place)
 
 
 def _is_duplicate(facts: BillingFacts, row: ManualRow) -> bool:

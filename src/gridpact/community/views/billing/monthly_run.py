@@ -9,14 +9,11 @@ from gridpact.community.backups.restore import MARK, is_restored
 from gridpact.community.billing.issue_log import read_closed_bills
 from gridpact.community.billing.run_log import read_runs
 from gridpact.community.findings import Finding, Level
-from gridpact.community.ledger_days import settled_day
-from gridpact.community.modes.lookup import get_mode
 from gridpact.community.payments.balances import dues
 from gridpact.community.readings.inbox import list_held
-from gridpact.community.views.billing.periods import State, find_state, list_period_names
+from gridpact.community.views.billing.periods import State, is_empty, list_period_names, read_period
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
-from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -55,10 +52,10 @@ def list_open_periods(snapshot: Snapshot, today: date) -> dict[str, State]:
     for name in list_period_names(snapshot, today) if snapshot.members else ():
         if name in snapshot.closed_bills:
             break
-        state = find_state(snapshot, name, (), today)
-        is_empty = state is State.READY and not _has_days(snapshot.office, name)
-        if state not in {State.RUNNING, State.NO_CONTRACT} and not is_empty:
-            periods[name] = state
+        period = read_period(snapshot, name, today)
+        has_ended = period.state not in {State.RUNNING, State.NO_CONTRACT}
+        if has_ended and not is_empty(snapshot.office, period):
+            periods[name] = period.state
     return dict(reversed(periods.items()))
 
 
@@ -129,9 +126,3 @@ def _sum_deficit(bills: Sequence[ClosedBill]) -> int:
         if not (item.cancels or item.number in cancelled or item.organiser)
     ]
     return sum(totals) if sum(totals) > len(totals) else 0
-
-
-def _has_days(office: Office, period: str) -> bool:
-    final = set(get_mode(office).list_unbilled_days())
-    days = days_between(*office.settings.days_of(period))
-    return any(day in final or settled_day(office, day) is not None for day in days)

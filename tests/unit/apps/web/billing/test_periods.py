@@ -69,7 +69,9 @@ def test_a_cancelled_document_is_replaced(office):
     assert "Ada Moser Period November 2026 Total €28.80" in words_of(page)
     page = press(office, page, "Cancel the document")
     assert "2026-0001 is cancelled by 2026-0003" in page.text
-    assert "A cancelled document needs a replacement" in words_of(page)
+    named = "2026-0001 (Ada Moser) is cancelled"
+    assert named in words_of(page)
+    assert named in words_of(office.get(PATH))
     page = press(office, office.get(f"{NOVEMBER}/preview"), "Issue 1 document")
     assert "Members pay €28.80 1 invoice" in words_of(page)
     assert "Total of 4 documents €4.80" in words_of(page)

@@ -21,12 +21,12 @@ from gridpact.apps.web.office.billing.amounts import (
     sum_documents,
 )
 from gridpact.apps.web.office.billing.mail import describe_delivery
-from gridpact.apps.web.office.billing.periods import PATH, Period, iterate_periods
+from gridpact.apps.web.office.billing.periods import PATH, Period
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.billing.mail import by_hand, letters_of
 from gridpact.community.views.backups.office_copy import require_copied
-from gridpact.community.views.billing.periods import State
+from gridpact.community.views.billing.periods import State, iterate_periods
 from gridpact.community.views.payments.open_amounts import list_debts
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def show_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
     """List a period's documents and their delivery."""
     context = get_context(request)
     snapshot = context.community.read()
-    periods = {period.name: period for period in iterate_periods(snapshot, context.today)}
+    periods = {item.name: Period(*item) for item in iterate_periods(snapshot, context.today)}
     if name not in periods or not periods[name].bills:
         return redirect(request, PATH)
     period, documents = periods[name], periods[name].documents

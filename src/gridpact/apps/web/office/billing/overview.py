@@ -10,13 +10,14 @@ from litestar import Response, get
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.billing.amounts import Totals, sum_documents
-from gridpact.apps.web.office.billing.periods import Period, check_periods, iterate_periods
+from gridpact.apps.web.office.billing.periods import Period
 from gridpact.apps.web.office.billing.tasks import list_tasks
+from gridpact.community.actions.billing.issuance.readiness import check_periods
 from gridpact.community.readings.quality import describe_preliminary
 from gridpact.community.trading.market_days import explain_open_days
 from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days
 from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
-from gridpact.community.views.billing.periods import State, list_open_days
+from gridpact.community.views.billing.periods import State, iterate_periods, list_open_days
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -40,8 +41,8 @@ def list_periods(request: WebRequest) -> Response[str]:
     """List the billing periods, the latest first."""
     context = get_context(request)
     snapshot = context.community.read()
-    periods = _merge_waiting(iterate_periods(snapshot, context.today))
-    stops = check_periods(snapshot, periods, context.today)
+    periods = _merge_waiting(map(Period._make, iterate_periods(snapshot, context.today)))
+    stops = check_periods(snapshot, periods[::-1], context.today)
     rows = [
         _Row(
             period,

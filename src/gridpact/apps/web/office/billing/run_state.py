@@ -26,7 +26,7 @@ from gridpact.community.readings.inbox import list_held
 from gridpact.community.views.backups.office_copy import describe_state, list_held_back
 from gridpact.community.views.billing.checks import check_batches, list_paid_periods
 from gridpact.community.views.billing.monthly_run import check_bank_records
-from gridpact.community.views.billing.periods import find_state
+from gridpact.community.views.billing.periods import read_period as read_billing_period
 from gridpact.core.errors import InputError
 
 if TYPE_CHECKING:
@@ -103,8 +103,7 @@ def forget_proposal() -> None:
 
 def read_period(snapshot: Snapshot, name: str, today: date) -> Period:
     """Return a period by its name; raise InputError if there is none."""
-    days, bills = snapshot.office.settings.days_of(name), snapshot.closed_bills.get(name, [])
-    return Period(name, *days, find_state(snapshot, name, bills, today), bills)
+    return Period(*read_billing_period(snapshot, name, today))
 
 
 def read_previous(snapshot: Snapshot, period: Period, today: date) -> Period:

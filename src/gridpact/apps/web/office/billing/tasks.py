@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.office.billing import questions
-from gridpact.apps.web.office.billing.periods import PATH, Period, check_periods, iterate_periods
+from gridpact.apps.web.office.billing.periods import PATH, Period
 from gridpact.apps.web.office.billing.unrecorded import UNRECORDED
 from gridpact.apps.web.office.tasks import Task
+from gridpact.community.actions.billing.issuance.readiness import check_periods
 from gridpact.community.billing.mail import by_hand, letters_of
 from gridpact.community.billing.run_log import read_runs
 from gridpact.community.views.backups.unrecorded import (
@@ -15,8 +16,8 @@ from gridpact.community.views.backups.unrecorded import (
     list_incomplete,
     list_unrecorded,
 )
-from gridpact.community.views.billing.periods import State
-from gridpact.core.text.translation import Message, join_messages
+from gridpact.community.views.billing.periods import State, iterate_periods, select_pending
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -32,12 +33,12 @@ RECENT = 3
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """List the open questions, the periods to bill and the documents to deliver."""
     periods = list(iterate_periods(snapshot, now.date())) if snapshot.members else []
-    stops = check_periods(snapshot, periods, now.date())
-    steps = (_find_step(period, stops.get(period.name)) for period in reversed(periods))
-    tasks = list(filter(None, steps))
+    pending = select_pending(snapshot.office, periods)
+    stops = check_periods(snapshot, pending, now.date())
+    tasks = [_build_task(Period(*period), stops.get(period.name)) for period in pending]
     if not any(period.state is State.INTERRUPTED for period in periods):
         for period in [period for period in periods if period.documents][:RECENT]:
-            tasks += _list_deliveries(snapshot, period)
+            tasks += _list_deliveries(snapshot, Period(*period))
     return [*_check_records(snapshot), *questions.list_tasks(snapshot, now), *tasks]
 
 
@@ -56,41 +57,20 @@ def _check_records(snapshot: Snapshot) -> Iterator[Task]:
         yield Task(title, describe_unknown_rows(numbers), action, UNRECORDED, "invoice")
 
 
-def _find_step(period: Period, stops: Sequence[Finding] | None) -> Task | None:
-    """Return a period's task, given its stops if it is known whether `close` would work."""
-    name, preview, issue = period.title, f"{period.path}/preview", Message("Issue invoices")
+def _build_task(period: Period, stops: Sequence[Finding] | None) -> Task:
+    """Return a pending period's task, given its stops if it is known whether `close` would work."""
+    title, detail = period.describe_step(stops)
     match period.state:
         case State.READY if stops:
-            title = Message("Billing {period} is held up", period=name)
-            detail = join_messages(" ", stops[0].message, "…" if stops[1:] else "")
             return Task(title, detail, Message("Show details"), period.run_path, "alert")
         case State.READY:
-            title = Message("{period} is ready to bill", period=name)
-            detail = Message("All readings are there. You see a preview first.")
-            if stops is None:
-                title = Message("{period} has all its readings", period=name)
-                detail = Message("The preview shows whether anything else is missing.")
             action = Message("Review and approve")
             return Task(title, detail, action, period.run_path, "invoice", "ok")
         case State.REPLACING:
-            title = Message("A cancelled document needs a replacement")
-            detail = Message("Correct the mistake, then bill {period} again.", period=name)
-            return Task(title, detail, issue, preview, "invoice")
+            preview = f"{period.path}/preview"
+            return Task(title, detail, Message("Issue invoices"), preview, "invoice")
         case State.INTERRUPTED:
-            title = Message("Billing {period} was interrupted", period=name)
-            detail = Message("Continue to write the remaining documents.")
             return Task(title, detail, Message("Continue"), period.path, "invoice", "bad")
-        case State.PROVISIONAL:
-            title = Message("{period} waits for final readings", period=name)
-            detail = Message("Some readings are provisional, or only the market's estimates.")
-        case State.UNCONFIRMED:
-            title = Message("{period} waits for the witness", period=name)
-            detail = Message("Some readings are neither confirmed nor released.")
-        case State.NOT_FINAL:
-            title = Message("{period} waits for the market", period=name)
-            detail = Message("Some days are not final yet.")
-        case _:
-            return None
     return Task(title, detail, Message("Show details"), f"{PATH}#periods", "clock")
 
 

@@ -14,6 +14,7 @@ from gridpact.community.governance.fee_checks import require_recorded_fees
 from gridpact.community.office import LEDGER
 from gridpact.community.views.backups.office_copy import require_current_office
 from gridpact.community.views.billing.monthly_run import is_backup
+from gridpact.community.views.billing.periods import BillingPeriod, State
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.node.client.submission import runs_by_itself
@@ -62,6 +63,14 @@ def check_readiness(
             else:
                 drafted[period] = []
     return {period: drafted[period] for period in periods if period in drafted}
+
+
+def check_periods(
+    snapshot: Snapshot, periods: Sequence[BillingPeriod], today: date
+) -> dict[str, list[Finding]]:
+    """Return the result of `check_readiness` for the ready ones of periods, the oldest first."""
+    names = [period.name for period in periods if period.state is State.READY]
+    return check_readiness(snapshot, names, today)
 
 
 def remember_draft(snapshot: Snapshot, period: str, today: date, error: InputError | None) -> None:
