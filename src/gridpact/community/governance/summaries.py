@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date, datetime, tzinfo
 from decimal import Decimal
 from typing import TYPE_CHECKING, Literal
@@ -19,7 +19,7 @@ from gridpact.community.governance.price_texts import describe_price_changes
 from gridpact.community.governance.printable import make_printable
 from gridpact.community.governance.removals import warn_of_lost_votes
 from gridpact.community.office import OFFICE
-from gridpact.community.trading.terms import format_terms
+from gridpact.community.trading.terms import check_new_terms, format_terms
 from gridpact.consensus.engines import VALIDATORS
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import midnight_s
@@ -37,7 +37,7 @@ from gridpact.ledger.policy.office import find_policy_proposal, get_deputy, list
 from gridpact.ledger.policy.oversight import find_oversight_proposal
 from gridpact.ledger.policy.prices import find_price_proposal
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
+from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, get_terms
 from gridpact.ledger.rules.witness import get_witness
 from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.devnet import find_engine
@@ -92,6 +92,8 @@ class ProposalSummary:
     """A warning if the validators that remain after a removal tolerate no fault."""
     election_warning: Message | None = None
     """A warning if an open proposal removes a validator that members can vote for."""
+    term_warnings: list[Message] = field(default_factory=list)
+    """Likely typing mistakes in the proposed market terms."""
 
     @property
     def is_open(self) -> bool:
@@ -136,7 +138,22 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
         if is_open or state == "enacted"
         else None,
         warn_of_lost_votes(view, request.changes) if is_open else None,
+        _warn_of_terms(view, request.changes, replaced, datetime.fromtimestamp(now_s, zone).date())
+        if is_open or state == "enacted"
+        else [],
     )
+
+
+def _warn_of_terms(
+    view: StoreView, changes: Changes, replaced: list[MarketTerms], today: date
+) -> list[Message]:
+    if not (changes.terms and replaced):
+        return []
+    first = changes.terms[0]  # Later terms only repeat its values.
+    previous = get_terms(view, first.market, first.start_s - 1)
+    if previous is None or previous.start_s >= first.start_s:
+        previous = replaced[0]  # The market's first terms have no day before.
+    return [finding.message for finding in check_new_terms(first, replaced[0], previous, today)]
 
 
 def _warn_of_faults(view: StoreView, changes: Changes, *, is_open: bool) -> Message | None:

@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from gridpact.community.tariffs.plausibility import check_size, check_start
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.registry import MARKETS
+from gridpact.core.text.translation import Message, verbatim
 from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
@@ -29,6 +31,7 @@ from gridpact.ledger.rules.terms_changes import build_default_timetable, list_te
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from gridpact.community.findings import Finding
     from gridpact.ledger.rules.genesis import Market
 
 SOURCES = {"files": ReadingSource.METERING_OPERATOR, "devices": ReadingSource.DEVICES}
@@ -37,6 +40,12 @@ _PRICES = {
     "feed_in": "feed_in_micro_per_kwh",
     "network_fee": "network_fee_micro_per_kwh",
 }
+LABELS = {
+    "retail": Message("Price at members' own suppliers"),
+    "feed_in": Message("Feed-in tariff"),
+    "network_fee": Message("Network fee"),
+}
+"""The names of terms on pages."""
 _DURATIONS = {"opening": "open_s", "gate": "gate_s", "clearing": "clearing_s", "wait": "readings_s"}
 KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days", "quotes")
 _QUOTES = {"scarcity": SCARCITY_SUFFIX, "limits": ""}
@@ -128,6 +137,33 @@ def warn_of_low_prices(terms: MarketTerms) -> Iterator[str]:
                 f"{key}={cents_text(price_micro)} is less than one cent per kWh; for "
                 f"{cents_text(100 * price_micro)} cents, set {key}={cents_text(100 * price_micro)}"
             )
+
+
+def check_new_terms(
+    new: MarketTerms, replaced: MarketTerms, previous: MarketTerms, today: date
+) -> Iterator[Finding]:
+    """Ask about likely typing mistakes in new terms.
+
+    Args:
+        replaced: the terms that their first day has had so far.
+        previous: the terms of the day before.
+    """
+    first_day, last_change = (date.fromisoformat(item.first_day) for item in (new, previous))
+    old, planned = _list_amounts(previous), _list_amounts(replaced)
+    for key, value in _list_amounts(new).items():
+        if key in old:
+            subject = verbatim(key).in_browser(LABELS.get(key, verbatim(key)))
+            yield from check_size(subject, first_day, value, old[key], planned.get(key))
+    yield from check_start(Message("Market terms"), first_day, today, last_change)
+
+
+def _list_amounts(terms: MarketTerms) -> dict[str, Decimal]:
+    """Return the terms that are plain numbers, except for a deadline, which costs no money."""
+    return {
+        key: Decimal(text)
+        for key, text in format_terms(terms).items()
+        if re.fullmatch(r"-?[0-9]+(\.[0-9]+)?", text) and key != "correction_days"
+    }
 
 
 def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> MarketTerms:

@@ -21,6 +21,7 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from gridpact.community.actions.contracts.signing import NewPrice
     from gridpact.community.contracts.listing import ContractRow
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
@@ -89,13 +90,15 @@ def offer(
     Example: `gridpact community contract offer roof m1 --share 25 --price 9 --first-day 2027-01-01`
     """
     from gridpact.community.actions.contracts import steps as actions
+    from gridpact.community.actions.contracts.signing import NewPrice
 
     runner = Runner(command, folder, passphrase_file)
     office = _require_contracts(runner.office)
+    micro = _parse_number("--price", price)
     step = partial(
         actions.offer,
         share_ppm=_parse_number("--share", share.removesuffix("%").strip()),
-        price_micro_per_kwh=_parse_number("--price", price),
+        price_micro_per_kwh=micro,
         first_day=first_day.date(),
         last_day=last_day and last_day.date(),
         buyer=_find_member(office, buyer, "--buyer") if buyer else None,
@@ -103,7 +106,8 @@ def offer(
         notice_days=notice_days,
         through_organiser=through_organiser,
     )
-    offered = _sign(runner, _find_member(office, seller, "seller"), step)
+    person = _find_member(office, seller, "seller")
+    offered = _sign(runner, person, step, NewPrice(micro, first_day.date()))
     _print(office, [_find_row(office, offered.id)], as_json)
 
 
@@ -166,6 +170,7 @@ def change_price(
     Example: `gridpact community contract price roof m1.2 --price 13.5`
     """
     from gridpact.community.actions.contracts import steps as actions
+    from gridpact.community.actions.contracts.signing import NewPrice
 
     runner = Runner(command, folder, passphrase_file)
     office, micro = _require_contracts(runner.office), _parse_number("--price", price)
@@ -177,7 +182,7 @@ def change_price(
         first_day=day,
         reason=reason,
     )
-    _sign(runner, row.seller, step)
+    _sign(runner, row.seller, step, NewPrice(micro, day, contract_id))
     _print(office, [_find_row(office, contract_id)], as_json)
 
 
@@ -260,7 +265,12 @@ def export(
         raise InputError([Problem("--out", f"{out} must end in .xlsx or .csv.")])
 
 
-def _sign(runner: Runner, person: Person, step: Callable[..., SupplyContract]) -> SupplyContract:
+def _sign(
+    runner: Runner,
+    person: Person,
+    step: Callable[..., SupplyContract],
+    price: NewPrice | None = None,
+) -> SupplyContract:
     """Sign a contract action in a member's name, and notify the other party by e-mail."""
     from gridpact.community.actions.contracts.signing import SignContractStep
     from gridpact.community.mail import password as mail_password
@@ -270,8 +280,14 @@ def _sign(runner: Runner, person: Person, step: Callable[..., SupplyContract]) -
         read_mail_password(None)
         or mail_password.read_mail_password(office.folder, office.settings.mail, session.key)
     )
-    action = SignContractStep(lambda office, key: step(office, person, key, session.today))
-    outcome = runner.apply(action, runner.plan(action))
+    action = SignContractStep(
+        lambda office, key: step(office, person, key, session.today), price=price
+    )
+    plan = runner.plan(action)
+    runner.findings += plan.findings  # The runner would print them where `--json` has its object.
+    for finding in plan.findings:
+        typer.echo(f"! {finding}", err=True)
+    outcome = runner.apply(action, plan)
     for finding in outcome.findings:
         typer.echo(f"! {finding}", err=True)
     return outcome.result.contract

@@ -241,7 +241,9 @@ def print_proposals(summaries: list[ProposalSummary], *, as_json: bool = False) 
         lines = [f"{name}: {text}" for name, text in facts.items() if text]
         for line in (*item.changes, *lines):
             typer.echo(f"  {line}")
-        for warning in filter(None, (item.fault_warning, item.election_warning)):
+        for warning in filter(
+            None, (item.fault_warning, item.election_warning, *item.term_warnings)
+        ):
             typer.echo(f"  ! {warning}")
         if item.ends_standby:
             typer.echo("  ! it leaves no standby, so the market stops if one node fails")
@@ -255,6 +257,7 @@ def _to_json(item: ProposalSummary) -> dict[str, object]:
         "expires": item.expires.isoformat(),
         "fault_warning": item.fault_warning and str(item.fault_warning),
         "election_warning": item.election_warning and str(item.election_warning),
+        "term_warnings": [str(warning) for warning in item.term_warnings],
     }
 
 

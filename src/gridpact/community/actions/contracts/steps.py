@@ -95,7 +95,7 @@ def offer(  # noqa: PLR0913 - one argument for each term
     if not 0 <= notice_days <= (limit := get_notice_limit(office.settings)):
         text = Message("Enter a notice period from 0 to {limit} days.", limit=limit)
         _reject("notice_days", text)
-    _check_price(office, price_micro_per_kwh)
+    require_valid_price(office, price_micro_per_kwh)
     if through_organiser and not office.settings.sender.iban:
         text = Message(
             "The organiser has no bank account for payments. Choose direct payment, or have the "
@@ -222,7 +222,7 @@ def change_price(  # noqa: PLR0913 - the signer, the contract and the notice
     """Announce a new price, by default from the earliest day that the notice period allows."""
     contract = _find_own(office, seller, contract_id, as_seller=True)
     _require_accepted(contract)
-    _check_price(office, price_micro_per_kwh)
+    require_valid_price(office, price_micro_per_kwh)
     if len(reason) > REASON_LENGTH_MAX:
         _reject("reason", Message("Enter at most {limit} characters.", limit=REASON_LENGTH_MAX))
     if any(category(character) in {"Cc", "Cs"} for character in reason):
@@ -408,7 +408,8 @@ def _choose_point(
     return chosen
 
 
-def _check_price(office: Office, price_micro_per_kwh: int) -> None:
+def require_valid_price(office: Office, price_micro_per_kwh: int) -> None:
+    """Reject a price that is above the limit, or seems to have the wrong unit."""
     limit = office.settings.general_profile.max_price
     if not 0 <= price_micro_per_kwh <= limit * MICRO_PER_CENT:
         text = Message(

@@ -14,7 +14,7 @@ from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.office import Task
 from gridpact.community.trading.retail_vat import check_retail_vat
-from gridpact.community.trading.terms import format_terms, warn_of_low_prices
+from gridpact.community.trading.terms import check_new_terms, format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -55,12 +55,15 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         revised = self._revise(office)
         later = _warn_of_later_changes(office.terms.terms, revised[1:])
         low = dict.fromkeys(text for terms in revised for text in warn_of_low_prices(terms))
+        first = revised[0]
+        replaced, previous = office.terms.at(first.start_s), office.terms.at(first.start_s - 1)
         findings = [
+            *check_new_terms(first, replaced, previous, today),
             *list_findings("later_terms_changed", Level.WARNING, later),
             *list_findings("low_price", Level.WARNING, low),
         ]
         if self.values.keys() & {"retail", "network_fee"}:
-            day, retail = date.fromisoformat(revised[0].first_day), revised[0].retail_micro_per_kwh
+            day, retail = date.fromisoformat(first.first_day), first.retail_micro_per_kwh
             findings += check_retail_vat(office.settings, day, retail)
         digest = compute_digest(revised)
         return Plan(revised, findings, digest, needs_key=not needs_approval(office))

@@ -18,6 +18,7 @@ from gridpact.apps.web.member.supply.listing import list_estimates
 from gridpact.apps.web.member.supply.reader import PATH, ContractReader, Row
 from gridpact.apps.web.member.supply.signing import Action, find_obstacle, open_reader, submit
 from gridpact.community.actions.contracts import steps as actions
+from gridpact.community.actions.contracts.signing import NewPrice
 from gridpact.community.contracts.clauses import list_clauses
 from gridpact.community.contracts.notices import (
     can_mail,
@@ -118,6 +119,7 @@ def announce_price(request: WebRequest, contract_id: FromPath[str]) -> Response[
             reason=reason,
         ),
         Message("The new price is announced."),
+        NewPrice(price, first_day, contract_id),
     )
 
 
@@ -146,12 +148,16 @@ def end_contract(request: WebRequest, contract_id: FromPath[str]) -> Response[An
 
 
 def _submit(
-    request: WebRequest, contract_id: str, action: Action, confirmation: Message
+    request: WebRequest,
+    contract_id: str,
+    action: Action,
+    confirmation: Message,
+    price: NewPrice | None = None,
 ) -> Response[Any]:
     reader, form = open_reader(get_context(request)), get_form(request)
     if not reader.can_see(contract_id):
         return render_error(request, _GONE, 404)
-    response = submit(request, form, action, confirmation)
+    response = submit(request, form, action, confirmation, price)
     return response or _render_page(request, contract_id, form)
 
 

@@ -15,6 +15,7 @@ from gridpact.apps.web.member.supply.listing import list_free_shares, list_own_w
 from gridpact.apps.web.member.supply.reader import ContractReader
 from gridpact.apps.web.member.supply.signing import find_obstacle, open_reader, submit
 from gridpact.community.actions.contracts import steps as actions
+from gridpact.community.actions.contracts.signing import NewPrice
 from gridpact.community.contracts.clauses import choose_clauses, list_clauses, suggest_notice_days
 from gridpact.community.mail.server import address_of
 from gridpact.community.member_types import Person
@@ -58,6 +59,7 @@ def make_offer(request: WebRequest) -> Response[Any]:
         form,
         lambda office, key: actions.offer(office, reader.person, key, reader.today, **terms),
         Message("Your offer is signed."),
+        NewPrice(terms["price_micro_per_kwh"], terms["first_day"]),
     ) or _render_form(request, reader, form)
 
 

@@ -8,12 +8,13 @@ from typing import Any
 from litestar import Response
 
 from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.framework.rendering import redirect
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.member.supply.reader import PATH, ContractReader
-from gridpact.community.actions.contracts.signing import SignContractStep, SignedStep
+from gridpact.community.actions.contracts.signing import NewPrice, SignContractStep, SignedStep
 from gridpact.community.members.keys import is_key_suspended
 from gridpact.community.office import Office
 from gridpact.community.trading.agents import may_sign_for
@@ -95,7 +96,11 @@ def take_step(request: WebRequest, action: Action, author: str = "") -> SignedSt
 
 
 def submit(
-    request: WebRequest, form: Form, action: Action, confirmation: Message
+    request: WebRequest,
+    form: Form,
+    action: Action,
+    confirmation: Message,
+    price: NewPrice | None = None,
 ) -> Response[Any] | None:
     """Sign a form's contract action and redirect to the result; None if the form has errors."""
     context = get_context(request)
@@ -104,6 +109,8 @@ def submit(
     if not form.is_valid:
         return None
     try:
+        if question := ask_about_warnings(request, SignContractStep(action, price=price), PATH):
+            return question
         contract, unreached = take_step(request, action)
     except InputError as error:
         for problem in error.problems:

@@ -11,12 +11,13 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.apps.web.framework.actions import perform
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.office.contracts.listing import PATH, STATES, find_row, read_rows
 from gridpact.community.actions.contracts import steps as actions
-from gridpact.community.actions.contracts.signing import SignContractStep
+from gridpact.community.actions.contracts.signing import NewPrice, SignContractStep
 from gridpact.community.contracts.clauses import suggest_notice_days
 from gridpact.community.contracts.listing import ContractRow, describe_pending, list_warnings
 from gridpact.community.contracts.notices import describe_step, list_steps
@@ -64,7 +65,8 @@ def record_offer(request: WebRequest) -> Response[Any]:
             office, people[seller], key, today, buyer=people.get(buyer), plant=plant, **terms
         )
 
-    return _record(request, form, offer) or _render_offer(request, form)
+    price = NewPrice(terms["price_micro_per_kwh"], terms["first_day"])
+    return _record(request, form, offer, price) or _render_offer(request, form)
 
 
 @get("/contracts/{contract_id:str}", sync_to_thread=True)
@@ -82,7 +84,8 @@ def record_step(
     if step not in _STEPS:
         raise NotFoundException
     signing = _STEPS[step](form, snapshot, row, get_context(request).today)
-    response = _record(request, form, signing)
+    price = _read_new_price(form, row) if step == "price" else None
+    response = _record(request, form, signing, price)
     return response or _render_contract(request, contract_id, step, form)
 
 
@@ -98,8 +101,12 @@ def _read_acceptance(form: Form, snapshot: Snapshot, row: ContractRow, today: da
     )
 
 
+def _read_new_price(form: Form, row: ContractRow) -> NewPrice:
+    return NewPrice(_read_number(form, "price"), form.read_date("first_day"), row.contract.id)
+
+
 def _read_price(form: Form, _snapshot: Snapshot, row: ContractRow, today: date) -> _Step:
-    price, day = _read_number(form, "price"), form.read_date("first_day")
+    price, day, _ = _read_new_price(form, row)
     reason = form.read_text("reason", max_length=REASON_LENGTH_MAX)
     return lambda office, key: actions.change_price(
         office,
@@ -141,14 +148,19 @@ _STEPS = {
 }
 
 
-def _record(request: WebRequest, form: Form, step: _Step) -> Response[Any] | None:
+def _record(
+    request: WebRequest, form: Form, step: _Step, price: NewPrice | None
+) -> Response[Any] | None:
     """Record a contract action, e-mail the parties and redirect; None if it is rejected."""
     if form.is_valid and not form.read_flag("is_signed"):
         form.problems.append(Message("Confirm that you have the signed paper."))
     if not form.is_valid:
         return None
+    action = SignContractStep(step, price=price)
     try:
-        after, unreached = perform(request, SignContractStep(step)).result
+        if question := ask_about_warnings(request, action, PATH):
+            return question
+        after, unreached = perform(request, action).result
     except InputError as error:
         form.add_problems(error, {name: name for name in form.values})
         return None
