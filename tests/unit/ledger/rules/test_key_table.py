@@ -1,4 +1,4 @@
-"""The security page's table of what one key can do is checked against the ledger."""
+"""The manual's tables of what one key can do are checked against the ledger."""
 
 import copy
 import re
@@ -55,7 +55,10 @@ from gridpact.ledger.rules.witness import WitnessKey
 from gridpact.node import SimulatedKeys
 from gridpact.node.duty_key import DUTY_ROLES
 
-PAGE = Path(__file__).parents[4] / "docs/explanation/security.md"
+DOCS = Path(__file__).parents[4] / "docs"
+NEWEST = ("explanation/security.md", "## What one key can do")
+EARLIER = ("reference/formats.md", "## Keys under earlier rules")
+"""The page and the heading of each table."""
 SEATS = {
     "node": DUTY_ROLES,
     "standby": DUTY_ROLES,
@@ -211,9 +214,9 @@ def classify(kind, sender):
 
 
 @cache
-def read_table():
+def read_table(page, heading):
     """Return the kind and the cells of the keys for each kind that the table names."""
-    section = PAGE.read_text("utf-8").partition("## What one key can do")[2].partition("\n#")[0]
+    section = (DOCS / page).read_text("utf-8").partition(heading)[2].partition("\n#")[0]
     rows = [line.strip("| ").split(" | ") for line in section.splitlines() if line.startswith("| ")]
     return [
         (Kind[name.upper()], cells)
@@ -223,12 +226,16 @@ def read_table():
 
 
 def test_the_table_names_every_kind_once():
-    assert sorted(kind for kind, _ in read_table()) == sorted(Kind)
+    assert sorted(kind for kind, _ in read_table(*NEWEST)) == sorted(Kind)
 
 
 @pytest.mark.parametrize("kind", Kind, ids=lambda kind: kind.name.lower())
 def test_each_single_key_can_do_what_the_table_says(kind):
-    cells = dict(read_table())[kind]
+    cells = list(dict(read_table(*NEWEST))[kind])
+    for column, earlier in enumerate(dict(read_table(*EARLIER)).get(kind, ())):
+        if earlier != "unchanged":
+            assert cells[column] == "no"
+            cells[column] = earlier
     expected = {key: cell for keys, cell in zip(COLUMNS, cells, strict=True) for key in keys}
     if expected["standby"] == "standby":  # The standby is a partner like the other validators.
         expected |= {"node": "no", "standby": expected["third"]}
