@@ -43,6 +43,7 @@ LAYERS = (
 DETERMINISTIC = (
     "core",
     "!core.files",
+    "!core.scratch",
     "!core.startup",  # tunes the process, and computes nothing
     "consensus",
     "energy",

@@ -12,7 +12,7 @@ from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.core.codec import CodecError, Name, WireType, decode
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Verdict
-from gridpact.node.client.tls import create_tls_context
+from gridpact.core.tls import create_tls_context, explain_certificate_error
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -137,6 +137,8 @@ class Server:
             with preserve_cancellation():
                 response = await self._client.request(method, path, json=body)
         except httpx.HTTPError as error:
+            if advice := explain_certificate_error(error):
+                raise ServerError(f"{self.address}: {advice}") from error
             text = f"{self.address} does not respond: {str(error) or type(error).__name__}"
             raise ServerError(text) from error
         if response.status_code != 200:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ssl
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Annotated
 
@@ -10,6 +9,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.apps.client.cancellation import preserve_cancellation
+from gridpact.core.tls import create_tls_context
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -49,7 +49,7 @@ class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             self.port,
             username=self.user or None,
             password=self.password or None,
-            tls_context=ssl.create_default_context() if self.tls else None,
+            tls_context=create_tls_context() if self.tls else None,
             will=will,
             keepalive=KEEPALIVE_S,
         )

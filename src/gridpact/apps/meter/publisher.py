@@ -23,6 +23,7 @@ from gridpact.apps.meter.home_assistant import (
     get_state_topic,
 )
 from gridpact.apps.meter.outlook_feed import OutlookFeed
+from gridpact.core.tls import explain_certificate_error
 
 if TYPE_CHECKING:
     from aiomqtt import Client
@@ -71,10 +72,11 @@ class Publisher:
                         with suppress(MqttError, TimeoutError):
                             await asyncio.wait_for(self._go_offline(client), _SHUTDOWN_TIMEOUT_S)
             except MqttError as error:
+                reason = explain_certificate_error(error) or (
+                    f"{error}. If you have no broker, set `publish = false` in [mqtt]."
+                )
                 self._health.report(
-                    "broker",
-                    f"Cannot publish to the MQTT broker {self._broker}: {error}. "
-                    "If you have no broker, set `publish = false` in [mqtt].",
+                    "broker", f"Cannot publish to the MQTT broker {self._broker}: {reason}"
                 )
                 await asyncio.sleep(RECONNECT_S)
 

@@ -1,4 +1,1 @@
-"""Submission of transactions, to a running validator, an idle ledger or a parent chain.
-
-It also has the certificates that HTTPS clients trust.
-"""
+"""Submission of transactions, to a running validator, an idle ledger or a parent chain."""

@@ -20,6 +20,7 @@ import msgspec
 
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Verdict
+from gridpact.core.tls import create_tls_context, explain_certificate_error
 from gridpact.node.verification.anchor_history import AnchorHistory
 
 TIMEOUT_S = 45.0
@@ -90,9 +91,11 @@ class ParentClient:
 
     def _exchange(self, path: str, body: bytes | None) -> tuple[int, bytes]:
         parts, left_s = urlsplit(self.address), max(0.01, self._deadline - time.monotonic())
-        is_tls = parts.scheme == "https"
-        connect = http.client.HTTPSConnection if is_tls else http.client.HTTPConnection
-        connection = connect(parts.netloc, timeout=left_s)
+        connection = (
+            http.client.HTTPSConnection(parts.netloc, timeout=left_s, context=create_tls_context())
+            if parts.scheme == "https"
+            else http.client.HTTPConnection(parts.netloc, timeout=left_s)
+        )
         result: Future[tuple[int, bytes]] = Future()
 
         def exchange() -> None:
@@ -113,6 +116,8 @@ class ParentClient:
             if (open_socket := connection.sock) is not None:
                 with suppress(OSError):
                     open_socket.shutdown(socket.SHUT_RDWR)
+            if advice := explain_certificate_error(error):
+                raise ParentError(f"{self.address}: {advice}") from error
             # The text of other errors can quote the server, and would reach terminals and logs.
             reason = getattr(error, "strerror", None) or type(error).__name__
             raise ParentError(f"{self.address} does not answer: {reason}") from error

@@ -37,6 +37,7 @@ from gridpact.community.members.preferences import Preferences, save_preferences
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError
+from gridpact.core.tls import explain_certificate_error
 from gridpact.node.signer.keyfile import unlock
 
 NOW = datetime(2026, 12, 4, 9, tzinfo=UTC)
@@ -295,8 +296,9 @@ def test_other_machines_get_nothing_unless_it_is_encrypted(
     with pytest.raises(InputError, match="STARTTLS"):
         send(issued, password=PASSWORD)
     settle(issued, server, USER)
-    with pytest.raises(InputError, match="CERTIFICATE_VERIFY_FAILED"):
+    with pytest.raises(InputError) as rejection:
         send(issued, password=PASSWORD)
+    assert rejection.value.problems[0].message == str(explain_certificate_error(rejection.value))
     assert open_server.taken == server.taken == []
     monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "cert.pem"))
     assert len(send(issued, password=PASSWORD)) == len(server.taken) == 3

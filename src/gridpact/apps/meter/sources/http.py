@@ -13,7 +13,7 @@ from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import SourceError
-from gridpact.node.client.tls import create_tls_context
+from gridpact.core.tls import create_tls_context, explain_certificate_error
 
 TIMEOUT_S = 10.0
 
@@ -46,5 +46,5 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
                     yield registers
                     await asyncio.sleep(self.every_s)
         except (httpx.HTTPError, httpx.InvalidURL) as error:
-            reason = str(error) or type(error).__name__
+            reason = explain_certificate_error(error) or str(error) or type(error).__name__
             raise SourceError(f"The request to {self.url} failed: {reason}") from error

@@ -12,6 +12,7 @@ from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import SourceError
+from gridpact.core.tls import explain_certificate_error
 
 Topic = Annotated[str, Meta(min_length=1, max_length=200)]
 
@@ -40,4 +41,5 @@ class Mqtt(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
                         continue
                     yield finder.find(message.payload, message.topic.value.split("/"))
         except MqttError as error:
-            raise SourceError(f"Cannot read from the MQTT broker {broker}: {error}") from error
+            reason = explain_certificate_error(error) or error
+            raise SourceError(f"Cannot read from the MQTT broker {broker}: {reason}") from error

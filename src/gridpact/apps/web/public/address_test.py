@@ -27,6 +27,7 @@ from gridpact.apps.web.framework.proxy import (
 )
 from gridpact.apps.web.framework.request_context import WebRequest
 from gridpact.core.text.translation import Message
+from gridpact.core.tls import create_tls_context
 
 if TYPE_CHECKING:
     from litestar import Litestar
@@ -63,9 +64,7 @@ def check_public_address(app: Litestar) -> Result:
     host = f"[{name}]" if ":" in name else name
     probe = _Probe(host if port == HTTPSConnection.default_port else f"{host}:{port}")
     probes, token = app.state.setdefault("probes", {}), token_urlsafe()
-    # The default context reads SSL_CERT_FILE and SSL_CERT_DIR.
-    context = ssl.create_default_context()
-    connection = HTTPSConnection(name, port, timeout=TIMEOUT_S, context=context)
+    connection = HTTPSConnection(name, port, timeout=TIMEOUT_S, context=create_tls_context())
     probes[token] = probe
     try:
         connection.connect()

@@ -29,7 +29,7 @@ from gridpact.community.backups.targets.types import (
     TargetError,
 )
 from gridpact.core.text.translation import Message
-from gridpact.node.client.tls import create_tls_context
+from gridpact.core.tls import create_tls_context, explain_certificate_error
 
 RESPONSE_BYTES_MAX = 2**26
 _LISTING = b'<?xml version="1.0"?><propfind xmlns="DAV:"><prop><resourcetype/></prop></propfind>'
@@ -133,7 +133,7 @@ class WebDavStorage:
         except TimeoutError as error:
             raise TargetError(_SLOW) from error
         except (OSError, HTTPException, UnicodeError) as error:
-            text = Message(
+            text = explain_certificate_error(error) or Message(
                 "The server cannot be reached ({reason}). Check the address and the network.",
                 reason=str(error),
             )

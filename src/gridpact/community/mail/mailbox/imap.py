@@ -6,10 +6,11 @@ import re
 from base64 import b64encode
 from contextlib import contextmanager, suppress
 from imaplib import IMAP4, IMAP4_SSL
-from ssl import SSLError, create_default_context
+from ssl import SSLError
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.mail.mailbox.state import Failure, FailureCode
+from gridpact.core.tls import create_tls_context
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -87,7 +88,7 @@ def open_mailbox(mailbox: Mailbox, password: str) -> Iterator[RemoteFolder]:
     try:
         # The default context of imaplib would accept any certificate.
         connection = IMAP4_SSL(
-            mailbox.server, mailbox.port, ssl_context=create_default_context(), timeout=TIMEOUT_S
+            mailbox.server, mailbox.port, ssl_context=create_tls_context(), timeout=TIMEOUT_S
         )
     except (IMAP4.error, OSError, UnicodeError) as error:
         is_tls = isinstance(error, SSLError)

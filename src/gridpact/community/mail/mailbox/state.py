@@ -154,7 +154,8 @@ def _describe_failure(failure: Failure, mailbox: Mailbox) -> Message:
         ),
         "mailbox_untrusted": Message(
             "No verified TLS connection to {server} was possible ({detail}), so the password was "
-            "not sent. Check the server's name and port.",
+            "not sent. Check the server's name and port, and that its certificate is current. If "
+            "your own authority has issued it, add that authority to the system's certificates.",
             server=server,
             detail=detail,
         ),

@@ -20,7 +20,6 @@ from smtplib import (
     SMTPNotSupportedError,
     SMTPResponseException,
 )
-from ssl import create_default_context
 from typing import Self
 
 from gridpact.community.demo_guard import require_real
@@ -37,6 +36,7 @@ from gridpact.community.office import SETTINGS, Office
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator, join_messages
+from gridpact.core.tls import create_tls_context
 
 ENCRYPTED_PORT = 465
 """The port of implicit TLS; all others use STARTTLS."""
@@ -259,16 +259,14 @@ def _open_connection(mail: Mail, password: str, own_name: str) -> SMTP:
     """
     encrypted = mail.port == ENCRYPTED_PORT
     server = (
-        SMTP_SSL(
-            mail.server, mail.port, own_name, timeout=TIMEOUT_S, context=create_default_context()
-        )
+        SMTP_SSL(mail.server, mail.port, own_name, timeout=TIMEOUT_S, context=create_tls_context())
         if encrypted
         else SMTP(mail.server, mail.port, own_name, TIMEOUT_S)
     )
     with ExitStack() as on_failure:
         on_failure.enter_context(closing(server))
         if not encrypted and mail.server not in LOCAL_HOSTS:
-            server.starttls(context=create_default_context())
+            server.starttls(context=create_tls_context())
         if mail.user:
             _log_in(server, mail.user, password)
         server.ehlo_or_helo_if_needed()

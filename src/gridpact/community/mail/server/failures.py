@@ -19,6 +19,7 @@ from gridpact.community.office import SETTINGS
 from gridpact.community.settings import Mail
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages, verbatim
+from gridpact.core.tls import explain_certificate_error
 
 Status = Literal["deferred", "rejected", "unconfirmed"]
 
@@ -91,7 +92,7 @@ def explain_error(mail: Mail, error: OSError) -> InputError:
     ).in_browser(Message("check the e-mail account in the settings"))
     if is_temporary(error):
         remedy = Message("try again later")
-    text = join_messages("; ", describe_error(error), remedy)
+    text = explain_certificate_error(error) or join_messages("; ", describe_error(error), remedy)
     if isinstance(error, SMTPAuthenticationError | SMTPNotSupportedError):
         answer = str(describe_error(error))
         text = explain_rejected_password(mail.server, answer) or text

@@ -27,7 +27,7 @@ from gridpact.community.backups.targets.store import CONNECTIONS, probe_target
 from gridpact.community.folder_lock import is_locked
 from gridpact.community.views.backups.office_copy import check_deletions
 from gridpact.core.codec import decode
-from gridpact.node.client.tls import create_tls_context
+from gridpact.core.tls import create_tls_context
 from gridpact.node.office_copy.store import CHUNK_BYTES, GENERATION_DAYS, Part
 
 PIECES = 40
