@@ -104,7 +104,8 @@ EXTRAS = {
     "hypothesis": "lab",
     **dict.fromkeys(("gymnasium", "pettingzoo"), "learning"),
     **dict.fromkeys(("aiomqtt", "httpx", "serial"), "meter"),
-    **dict.fromkeys(("litestar", "uvicorn"), "web"),
+    **dict.fromkeys(("jinja2", "litestar", "markupsafe", "uvicorn", "webauthn"), "web"),
+    **dict.fromkeys(("cryptography", "prometheus_client"), "node"),
 }
 """The extra that provides each optional package."""
 

@@ -11,9 +11,9 @@ from gridpact.community.facts.base import Adoption, Comparison, Difference, Fact
 from gridpact.community.facts.descriptions import Part, ShownValue, describe_price
 from gridpact.community.governance.price_checks import require_agreed_prices
 from gridpact.community.ledger_days import list_ended_days
-from gridpact.community.members.timeline import GRID_SUBJECTS, Entry, list_price_entries
+from gridpact.community.members.timeline import Entry, list_price_entries
 from gridpact.community.readings.day_prices import DayPrices, PriceRule
-from gridpact.community.tariffs.prices import micro_per_kwh
+from gridpact.community.tariffs.prices import GRID_SUBJECTS, micro_per_kwh
 from gridpact.core.model import LineKind
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import days_between

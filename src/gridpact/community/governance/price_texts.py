@@ -6,9 +6,8 @@ from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.members.timeline import GRID_SUBJECTS
 from gridpact.community.tariffs.agreed import WEEKDAYS, format_hours
-from gridpact.community.tariffs.prices import cents_text
+from gridpact.community.tariffs.prices import GRID_SUBJECTS, cents_text
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import FIRST_DATE
 

@@ -15,6 +15,7 @@ from gridpact.community.database.timeline import Value, read_stored_tariffs, rea
 from gridpact.community.database.versions import read_version
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.point_terms import PointTerm, lacks_first_day
+from gridpact.community.tariffs.prices import GRID_SUBJECTS
 from gridpact.community.tariffs.steps import TariffSteps, convert_tariffs, replace_days
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -24,11 +25,6 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Holding, Person
     from gridpact.community.office import Office
-
-GRID_SUBJECTS = {
-    "grid_import": Message("Price for energy from the grid"),
-    "grid_export": Message("Price for energy fed into the grid"),
-}
 
 
 class Entry(NamedTuple):

@@ -9,6 +9,7 @@ from typing import Annotated, NamedTuple
 import msgspec
 from msgspec import Meta
 
+from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT, MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
@@ -24,6 +25,10 @@ SHARED_CENTS = 12
 """Default price of shared energy, in cents per kWh; it lies between feed-in and retail price."""
 GRID_KEYS = ("grid_import", "grid_export")
 """The keys of the prices for energy that is not shared."""
+GRID_SUBJECTS = {
+    "grid_import": Message("Price for energy from the grid"),
+    "grid_export": Message("Price for energy fed into the grid"),
+}
 
 
 class Comparison(NamedTuple):

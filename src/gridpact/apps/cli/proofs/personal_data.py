@@ -129,14 +129,14 @@ def _reject_backup(path: Path) -> Path:
     """Point to the right procedure if the snapshot is really a community's backup."""
     from zipfile import BadZipFile, ZipFile
 
-    from gridpact.community.office import SETTINGS
     from gridpact.core.errors import InputError, Problem
 
+    settings = "community.toml"  # An auditor may lack the libraries that the office's module needs.
     try:
         with ZipFile(path) as archive:  # as downloaded from the web app
-            is_backup = any(Path(name).name == SETTINGS for name in archive.namelist())
+            is_backup = any(Path(name).name == settings for name in archive.namelist())
     except (BadZipFile, OSError):
-        is_backup = any(path.glob(SETTINGS)) or any(path.glob(f"*/{SETTINGS}"))
+        is_backup = any(path.glob(settings)) or any(path.glob(f"*/{settings}"))
     if is_backup:
         text = (
             "holds a community or its backup, not a ledger snapshot. Restore a backup with "

@@ -12,7 +12,7 @@ from gridpact.apps.web.office.settings.community_fields import DAYS
 from gridpact.apps.web.office.settings.controls import Choice, Choices, Day, Flag, Number, Text
 from gridpact.apps.web.office.settings.fields import Dating, Field, Group
 from gridpact.community.invoicing.tax_profile import TaxProfile
-from gridpact.community.members.timeline import GRID_SUBJECTS
+from gridpact.community.tariffs.prices import GRID_SUBJECTS
 from gridpact.community.tariffs.time_of_day import Weekday
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, Translator
