@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import weakref
 from contextlib import closing
 from dataclasses import dataclass
@@ -15,6 +14,7 @@ from gridpact.apps.api.trade_frames import build_orders, build_scores, build_tra
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import RunResult
+from gridpact.core.scratch import remove_scratch_folder
 from gridpact.core.version import __version__
 from gridpact.node import LedgerStore, prove_bill
 from gridpact.node.verification.audit import AuditReport
@@ -78,7 +78,7 @@ class Result:
         """
         self.result, self._trade_log = result, trade_log
         self._close = (
-            None if temporary is None else weakref.finalize(self, shutil.rmtree, temporary, True)
+            None if temporary is None else weakref.finalize(self, remove_scratch_folder, temporary)
         )
 
     def __repr__(self) -> str:

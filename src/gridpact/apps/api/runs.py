@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import shutil
-import tempfile
 import warnings
 from collections.abc import Mapping, Sequence
 from numbers import Integral
@@ -22,6 +20,7 @@ from gridpact.core.model import CertificatePolicy, RunResult, Scenario
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.output_files import is_unused
 from gridpact.core.registry import MARKETS, load
+from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder, scratch_folder
 from gridpact.energy.metering.import_warnings import is_about_missing_data
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.simulation.runner import run_scenario
@@ -104,14 +103,14 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
         )
         _warn_about_settings(result)
         return Result(result, trade_log=log)
-    temporary = Path(tempfile.mkdtemp(prefix="gridpact-"))
+    temporary = make_scratch_folder()
     try:
         finished = run_scenario(
             chosen, temporary / LEDGER, engine=engine, validators=validators, trade_log=log
         )
         _warn_about_settings(finished)
     except BaseException:
-        shutil.rmtree(temporary, ignore_errors=True)
+        remove_scratch_folder(temporary)
         raise
     return Result(finished, temporary, log)
 
@@ -155,8 +154,8 @@ def choose_scenario(
     )
     days, seed = (None if value is None else int(value) for value in (days, seed))  # from NumPy
     if isinstance(scenario, Mapping):
-        with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
-            content = convert_dictionary(scenario, Path(folder))
+        with scratch_folder() as folder:
+            content = convert_dictionary(scenario, folder)
             loaded = load_scenario(DICTIONARY, content, seed=seed)
             chosen = choose_scenario(
                 loaded,
@@ -167,7 +166,7 @@ def choose_scenario(
                 prefix=prefix,
                 problems=problems,
             )
-            if not any(Path(folder).iterdir()):
+            if not any(folder.iterdir()):
                 return chosen
             # Read the data frame's file before it is deleted.
             return dataclasses.replace(chosen, profiles=load_profiles(chosen))

@@ -13,10 +13,10 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import StoreError
+from gridpact.core.scratch import scratch_folder
 from gridpact.node.runtime.ports import free_ports
 
 if TYPE_CHECKING:
@@ -60,8 +60,7 @@ def run_village(
         StoreError: the village could not be founded, for example on a full disk.
     """
     with ExitStack() as stack:
-        temporary = TemporaryDirectory(prefix="gridpact-demo-", ignore_cleanup_errors=True)
-        folder = Path(stack.enter_context(temporary), "sonnfeld")
+        folder = stack.enter_context(scratch_folder("demo-")) / "sonnfeld"
         (port,) = free_ports("127.0.0.1", 1)
         parent = f"http://127.0.0.1:{port}" if has_validators else ""
         market = stack.enter_context(_start("market", folder, speed, begin_hour, parent, paper))

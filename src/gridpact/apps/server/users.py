@@ -8,20 +8,24 @@ import pwd
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 from gridpact.apps.server.instance import Instance
 from gridpact.apps.server.services import call
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import write_atomically
+from gridpact.core.scratch import DISK_FOLDER, scratch_folder
 
 # Without -I, Python would import modules from the working directory, which the services can write.
 PYTHON = (sys.executable, "-I")
 _INHERITED = ("GRIDPACT_", "LANG", "LC_", "TERM", "COLUMNS", "NO_COLOR", "TZ", "SSL_CERT_")
+RUN_FOLDER = Path("/run")
+MEMORY_COPY_BYTES_MAX = 2**20
+"""Largest file that is copied to /run. A password must not reach a disk, but a backup has to."""
 
 
 @contextmanager
@@ -82,15 +86,9 @@ def run_task(instance: Instance, task: str, stdin: bytes = b"") -> Any:
 def run_gridpact(instance: Instance, words: Sequence[str], **variables: str) -> int:
     """Run a gridpact command as an instance's user on this terminal, and return its exit code."""
     options = build_process_options(instance, **variables)
-    # /run is in memory, so the copy of a file with a password never reaches a disk.
-    with TemporaryDirectory(prefix="gridpact-", dir="/run") as temporary:
-        copies = Path(temporary)
-        arguments = [
-            copy_argument(word, instance.home, copies / str(index), options["user"])
-            for index, word in enumerate(words)
-        ]
-        os.chown(copies, -1, options["group"])
-        copies.chmod(0o750)
+    with ExitStack() as copies:
+        copy = partial(copy_for_user, copies=copies, uid=options["user"], gid=options["group"])
+        arguments = [copy_argument(word, instance.home, copy) for word in words]
         process = subprocess.Popen([*PYTHON, "-m", "gridpact", *arguments], **options)  # noqa: S603
         while True:
             try:
@@ -99,7 +97,7 @@ def run_gridpact(instance: Instance, words: Sequence[str], **variables: str) -> 
                 process.terminate()  # Ctrl-C does not reach another session.
 
 
-def copy_argument(word: str, home: Path, target: Path, uid: int) -> str:
+def copy_argument(word: str, home: Path, copy: Callable[[Path], Path]) -> str:
     """Replace a word that names one of the administrator's files by a copy that a user can read."""
     # The path may follow a prefix, as in `--admit=coop.candidate` or `pandapower:grid.json`.
     for text in (word, word.partition("=")[2], word.partition(":")[2]):
@@ -109,13 +107,22 @@ def copy_argument(word: str, home: Path, target: Path, uid: int) -> str:
         path = Path(text).absolute()
         # Root reads nothing in the user's home, where a link could point to anybody's secrets.
         if not (path.is_relative_to(home) or path.is_relative_to(home.resolve())):
-            target.mkdir()
-            target.chmod(0o755)
-            path = shutil.copyfile(path, target / path.name)
-            os.chown(path, uid, -1)
-            path.chmod(0o400)  # Writing to the copy must fail, because the result would be lost.
+            path = copy(path)
         return word.removesuffix(text) + str(path)
     return word
+
+
+def copy_for_user(path: Path, copies: ExitStack, uid: int, gid: int) -> Path:
+    """Return a copy of a file that a user can read until `copies` is closed."""
+    # Both parents are fixed, because the user may be unable to enter root's own temporary folder.
+    parent = RUN_FOLDER if path.stat().st_size <= MEMORY_COPY_BYTES_MAX else DISK_FOLDER
+    folder = copies.enter_context(scratch_folder(parent=parent))
+    copy = shutil.copyfile(path, folder / path.name)
+    os.chown(copy, uid, -1)
+    copy.chmod(0o400)  # Writing to the copy must fail, because the result would be lost.
+    os.chown(folder, -1, gid)
+    folder.chmod(0o750)
+    return copy
 
 
 def export_file(instance: Instance, name: str, target: Path) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import sys
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -22,6 +21,7 @@ from gridpact.apps.web.credentials.restored_accounts import open_accounts
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.core.errors import invariant
+from gridpact.core.scratch import scratch_folder
 from gridpact.lab.benches.day import Figures
 from gridpact.lab.benches.large_community import write_community
 from gridpact.ledger.days.types import day_key
@@ -55,8 +55,8 @@ def bench_web(days: int = 7, members: int = MEMBERS, visits: int = VISITS) -> di
         last page and at its peak, which occurs during sign-in. Also the median latencies of the
         members' year view and of the office's member list, and the time of their first views.
     """
-    with tempfile.TemporaryDirectory(prefix="gridpact-") as place:
-        folder = Path(place) / "community"
+    with scratch_folder() as place:
+        folder = place / "community"
         write_community(folder, days, members, datetime.now(UTC).date())
         return {f"{members} members x {days} days": measure_folder(folder, visits)}
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import sqlite3
-import tempfile
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -22,6 +21,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import DeviceTerms, Support
+from gridpact.core.scratch import scratch_folder
 from gridpact.lab.resource_usage import peak_memory_mb
 from gridpact.lab.workload import (
     MARKET,
@@ -151,9 +151,9 @@ async def _measure(devices: int, days: int) -> Figures:
     load = Workload(1, devices)
     issuer = GenesisParty(ISSUER, load.keys.pair(ISSUER)[0], int(Role.ISSUER))
     genesis = msgspec.structs.replace(load.genesis, parties=[*load.genesis.parties, issuer])
-    with tempfile.TemporaryDirectory() as folder:
-        baseline_s = _rows_s(Path(folder) / "rows.sqlite", devices, days)
-        async with run_engine(EMBEDDED, Path(folder) / "ledger", genesis) as engine:
+    with scratch_folder() as folder:
+        baseline_s = _rows_s(folder / "rows.sqlite", devices, days)
+        async with run_engine(EMBEDDED, folder / "ledger", genesis) as engine:
             load.wallet.genesis_hash = engine.genesis_hash
             fleet = _Fleet(load.members, Outbox(engine, load.wallet, MARKET))
             started = time.perf_counter()

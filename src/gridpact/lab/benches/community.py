@@ -6,12 +6,12 @@ import csv
 import dataclasses
 import subprocess
 import sys
-import tempfile
 from collections import defaultdict
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gridpact.core.scratch import scratch_folder
 from gridpact.lab.benches.day import Figures, through_the_year
 from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.lab.resource_usage import processor_s
@@ -42,8 +42,7 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
     net_wh = profiles.load_wh - profiles.pv_wh
     spent: defaultdict[str, float] = defaultdict(float)
     a_day_s = 0.0
-    with tempfile.TemporaryDirectory() as temporary:
-        here = Path(temporary)
+    with scratch_folder() as here:
         folder, files = here / "community", here / "files"
         files.mkdir()
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import tempfile
 from datetime import date, timedelta
 from pathlib import Path
 
@@ -16,6 +15,7 @@ from gridpact.core.model import (
     Scenario,
     SlotResult,
 )
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.benches.verify_rate import verify_rate
 from gridpact.lab.resource_usage import peak_memory_mb, processor_s
@@ -91,8 +91,8 @@ def _measure(scenario: Scenario) -> Figures:
             after_a_day_mb = peak_memory_mb()
 
     began = processor_s()
-    with tempfile.TemporaryDirectory() as folder:
-        result = run_scenario(scenario, Path(folder) / "ledger", watch)
+    with scratch_folder() as folder:
+        result = run_scenario(scenario, folder / "ledger", watch)
         store_mb = result.sizes["store"] // 2**20
     spent_s = processor_s() - began
     ours_s = _spent_s(result)

@@ -8,7 +8,6 @@ import io
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 from contextlib import closing, nullcontext, redirect_stdout
 from datetime import date, timedelta
@@ -16,6 +15,7 @@ from pathlib import Path
 
 from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, SETTINGS
+from gridpact.core.scratch import scratch_folder
 from gridpact.energy.tables.calendar import days_between
 from gridpact.lab.benches.day import Figures
 from gridpact.lab.invoice_sender import fill_in_sender
@@ -46,8 +46,8 @@ def bench_growth(
     Returns:
         The figures of `measure_community` at both ages, and their ratios.
     """
-    with nullcontext(folder) if folder else tempfile.TemporaryDirectory() as parent:
-        copies = _run_community(Path(parent), months)
+    with nullcontext(folder) if folder else scratch_folder() as parent:
+        copies = _run_community(parent, months)
         # Both ages are measured in turns, so that a change of the machine's load affects both.
         rounds = [[measure_community(copy) for copy in copies] for _ in range(RESTARTS)]
     young, old = (

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import subprocess
 import sys
-import tempfile
 import time
 from contextlib import ExitStack, closing, suppress
 from datetime import UTC, datetime, timedelta
@@ -17,6 +16,7 @@ from typing import NamedTuple
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.errors import GridpactError
 from gridpact.core.files import walk_files
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.lab.benches.community import write_members
 from gridpact.lab.benches.day import Figures
@@ -54,8 +54,8 @@ def bench_idle(minutes: int = 1) -> dict[str, Figures]:
 
 def measure_idle(engine: str, minutes: int) -> Figures:
     """Return the CPU time, wake-ups and ledger growth of idle validators of a consensus engine."""
-    with tempfile.TemporaryDirectory(prefix="gridpact-") as temporary, ExitStack() as stack:
-        office, members = Path(temporary) / "office", Path(temporary) / "members.csv"
+    with scratch_folder() as temporary, ExitStack() as stack:
+        office, members = temporary / "office", temporary / "members.csv"
         # The first day is open for orders, and its first gate is more than a day away.
         start = datetime.now(UTC) + timedelta(days=3)
         options = ["--market", "auction", "--start", f"{start:%Y-%m-%d}", "--term", "opening=72h"]

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import tempfile
 from pathlib import Path
 from time import perf_counter
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import invariant
 from gridpact.core.model import Verdict
+from gridpact.core.scratch import scratch_folder
 from gridpact.lab.benches.verify_rate import verify_rate
 from gridpact.lab.workload import Workload
 from gridpact.node import EmbeddedEngine
@@ -29,8 +29,8 @@ def bench_ledger() -> dict[str, dict[str, float | int]]:
         `ratio` is that time divided by the ledger's.
     """
     before = verify_rate()
-    with tempfile.TemporaryDirectory() as folder:
-        seconds, execution_s, blocks = asyncio.run(_measure(Path(folder) / "ledger"))
+    with scratch_folder() as folder:
+        seconds, execution_s, blocks = asyncio.run(_measure(folder / "ledger"))
     rate = max(before, verify_rate())
     baseline_s = ORDERS / rate
     return {

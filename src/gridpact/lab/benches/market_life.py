@@ -14,9 +14,10 @@ from collections.abc import Iterator
 from datetime import date, timedelta
 from pathlib import Path
 from random import Random
-from tempfile import TemporaryDirectory, TemporaryFile
+from tempfile import TemporaryFile
 
 from gridpact.core.errors import GridpactError
+from gridpact.core.scratch import scratch_folder
 from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.lab.resource_usage import peak_memory_mb
 
@@ -37,8 +38,8 @@ def bench_market_life(members: int = 100, months: int = 2) -> dict[str, dict[str
         GridpactError: a step failed, for example on a full disk.
     """
     results = {}
-    with TemporaryDirectory() as parent:
-        folder = Path(parent) / "office"
+    with scratch_folder() as parent:
+        folder = parent / "office"
         _found(folder, members)
         first = START
         for month in range(1, months + 1):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import subprocess
 import sys
-import tempfile
 from collections import defaultdict
 from collections.abc import Mapping
 from os import getpid, sysconf
@@ -14,6 +13,7 @@ from time import perf_counter
 
 from gridpact.consensus.engines import NETWORK_ENGINES, REPLICA_ENGINES
 from gridpact.core.errors import InputError, invariant
+from gridpact.core.scratch import scratch_folder
 from gridpact.lab.load import load_network, put_load, workload_of
 from gridpact.lab.workload import Signed, Workload
 from gridpact.node import EmbeddedEngine, EnginePort
@@ -42,8 +42,8 @@ def bench_network() -> Figures:
     embedded = asyncio.run(_embedded_rate())
     figures: Figures = {"embedded": {"orders_per_s": embedded, "ratio": 1.0}}
     for engine in _engines():
-        with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
-            network = load_network(Path(folder) / "network", engine, VALIDATORS)
+        with scratch_folder() as folder:
+            network = load_network(folder / "network", engine, VALIDATORS)
             figures[f"{engine}, {VALIDATORS} validators"] = asyncio.run(_rate(network, embedded))
     return figures
 
@@ -58,8 +58,8 @@ def bench_latency() -> Figures:
     """
     figures: Figures = {}
     for engine in _engines():
-        with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
-            network = load_network(Path(folder) / "network", engine, REPLICAS)
+        with scratch_folder() as folder:
+            network = load_network(folder / "network", engine, REPLICAS)
             figures.update(asyncio.run(_latency(network, engine)))
     figures["PySyncObj, in the leader"] = _pysyncobj()
     return figures
@@ -75,9 +75,9 @@ def _engines() -> list[str]:
 
 
 async def _embedded_rate() -> float:
-    with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
+    with scratch_folder() as folder:
         workload = Workload(seed=1, members=250)
-        engine = await EmbeddedEngine.create(Path(folder) / "ledger", workload.genesis)
+        engine = await EmbeddedEngine.create(folder / "ledger", workload.genesis)
         try:
             await workload.open_market(engine)
             return await _orders_per_s(engine, workload.orders(ORDERS))

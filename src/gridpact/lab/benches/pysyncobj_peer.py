@@ -7,12 +7,12 @@ milliseconds. PySyncObj writes its journal to files but does not sync them to di
 from __future__ import annotations
 
 import sys
-import tempfile
 import time
 from multiprocessing import get_context
 from pathlib import Path
 from typing import Any
 
+from gridpact.core.scratch import scratch_folder
 from gridpact.node.runtime.ports import free_ports
 
 TURN_S = 0.001
@@ -54,19 +54,19 @@ def _peer(own: str, others: list[str], journal: Path) -> None:
 def main(calls: int) -> None:
     """Start three replicas, call one of them and print the latency of each call."""
     addresses = [f"127.0.0.1:{port}" for port in free_ports("127.0.0.1", 3)]
-    with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
+    with scratch_folder() as folder:
         context = get_context("spawn")
         peers = [
             context.Process(
                 target=_peer,
-                args=(own, [a for a in addresses if a != own], Path(folder) / f"{index}"),
+                args=(own, [a for a in addresses if a != own], folder / f"{index}"),
                 daemon=True,
             )
             for index, own in enumerate(addresses[1:], start=1)
         ]
         for peer in peers:
             peer.start()
-        counter = _counter(addresses[0], addresses[1:], Path(folder) / "0")
+        counter = _counter(addresses[0], addresses[1:], folder / "0")
         until = time.monotonic() + LEADER_WAITS_S
         while not counter.isReady() and time.monotonic() < until:
             time.sleep(0.05)

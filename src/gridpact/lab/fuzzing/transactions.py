@@ -15,7 +15,6 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
-from tempfile import TemporaryDirectory
 from time import perf_counter
 from typing import Literal, cast
 
@@ -33,6 +32,7 @@ from gridpact.core.model import (
     Verdict,
     uses_nonce,
 )
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import INT64_MAX
 from gridpact.lab.fuzzing.transaction_mutants import (
     ENVELOPE_VERDICTS,
@@ -133,8 +133,8 @@ def fuzz_transactions(count: int, seed: int, progress: Progress | None = None) -
     ledgers = 0
     while report.sent < count and not report.violations:
         run = _Run(seed, ledgers, report, verdicts, mutations)
-        with TemporaryDirectory() as folder:
-            ledger = Path(folder) / "ledger"
+        with scratch_folder() as folder:
+            ledger = folder / "ledger"
             try:
                 root = asyncio.run(run.campaign(count, ledger, progress))
                 report.violations += _check_ledger(ledger, root)

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import tempfile
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -13,6 +11,7 @@ import polars as pl
 
 from gridpact.core.model import SlotResult
 from gridpact.core.registry import MARKETS, load
+from gridpact.core.scratch import scratch_folder
 from gridpact.energy.metering.import_warnings import is_about_missing_data, list_collapse_warnings
 from gridpact.ledger.rules.paths import SetRoutes
 from gridpact.ledger.rules.transactions import Kind
@@ -67,8 +66,8 @@ def run_study(scenario: Scenario, cache: PhysicsCache | None = None) -> Study:
             return _ArrayStudy(scenario, cache).run()
         except NotCoveredError as error:
             reasons = [str(error)]
-    with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
-        result = run_scenario(scenario, Path(folder) / "ledger", engine=MEMORY, keeps_series=False)
+    with scratch_folder() as folder:
+        result = run_scenario(scenario, folder / "ledger", engine=MEMORY, keeps_series=False)
     return summarize_run(result, reasons)
 
 

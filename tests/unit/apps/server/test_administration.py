@@ -7,6 +7,8 @@ import os
 import platform
 import socket
 from base64 import b64encode
+from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -131,14 +133,23 @@ def test_a_service_opens_its_key_with_the_credential(tmp_path, monkeypatch):
 
 def test_a_command_gets_copies_of_the_administrators_files_only(werk, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    own, target = werk.home / "own.csv", tmp_path / "copies"
+    own, memory, disk = werk.home / "own.csv", tmp_path / "run", tmp_path / "disk"
+    for name, folder in (("RUN_FOLDER", memory), ("DISK_FOLDER", disk)):
+        folder.mkdir()
+        monkeypatch.setattr(users, name, folder)
     for path in (own, Path("status"), Path("coop.candidate")):
         path.write_text("content")
-    for word in (str(own), "status", "missing.csv", "x." * 300):
-        assert copy_argument(word, werk.home, target, os.getuid()) == word
-    word = copy_argument("--admit=coop.candidate", werk.home, target, os.getuid())
-    assert word == f"--admit={target}/coop.candidate"
-    assert (target / "coop.candidate").read_text() == "content"
+    Path("backup.zip").write_bytes(bytes(users.MEMORY_COPY_BYTES_MAX + 1))
+    with ExitStack() as copies:
+        copy = partial(users.copy_for_user, copies=copies, uid=os.getuid(), gid=os.getgid())
+        for word in (str(own), "status", "missing.csv", "x." * 300):
+            assert copy_argument(word, werk.home, copy) == word
+        word = copy_argument("--admit=coop.candidate", werk.home, copy)
+        (candidate,) = memory.glob("*/coop.candidate")
+        assert word == f"--admit={candidate}"
+        assert candidate.read_text() == "content"
+        assert Path(copy_argument("backup.zip", werk.home, copy)).is_relative_to(disk)
+    assert [*memory.iterdir(), *disk.iterdir()] == []
 
 
 def test_a_copy_goes_only_where_the_services_can_write(werk, monkeypatch):

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import shutil
-import tempfile
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import gymnasium
@@ -35,6 +32,7 @@ from gridpact.apps.api.training.encoding import (
 from gridpact.apps.api.training.episode import Episode
 from gridpact.apps.api.training.steering import Decisions, ReplayAgents
 from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.grid_operator import GridOperator
@@ -226,14 +224,14 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         if episode is None or not episode.loop.is_over:
             text = "no episode has ended; call step until it is truncated"
             raise InputError([Problem("replay", text)])
-        folder = Path(tempfile.mkdtemp(prefix="gridpact-"))
+        folder = make_scratch_folder()
         players: Callable[..., Any] = partial(ReplayAgents, episode.script)
         try:
             finished = run_scenario(
                 episode.scenario, folder / LEDGER, validators=1, players=players
             )
         except BaseException:
-            shutil.rmtree(folder, ignore_errors=True)
+            remove_scratch_folder(folder)
             raise
         return Result(finished, folder)
 

@@ -14,6 +14,7 @@ import typer
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.scratch import scratch_folder
 
 if TYPE_CHECKING:
     from gridpact.lab.faults.kill import KillReport
@@ -76,10 +77,10 @@ def kill(
     from gridpact.lab.faults.kill import kill_rounds
 
     with (
-        tempfile.TemporaryDirectory() as folder,
+        scratch_folder() as folder,
         progress_bar("killing", quiet=as_json) as progress,
     ):
-        report = kill_rounds(rounds, seed, Path(folder), progress)
+        report = kill_rounds(rounds, seed, folder, progress)
     _finish(report, as_json)
 
 

@@ -7,18 +7,23 @@ import shutil
 import weakref
 from pathlib import Path
 from secrets import token_urlsafe
-from tempfile import mkdtemp
-from typing import IO, TYPE_CHECKING, Any
+from typing import IO, TYPE_CHECKING, Any, NamedTuple
 
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import UploadFile
 from litestar.exceptions import ClientException, NotFoundException
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.scratch import (
+    choose_temporary_folder,
+    make_scratch_folder,
+    remove_abandoned_folders,
+    remove_scratch_folder,
+)
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from litestar import Request
 
@@ -31,13 +36,18 @@ SETS_MAX = 5
 NAME_BYTES_MAX = 200
 
 
+class _FileSet(NamedTuple):
+    paths: list[Path]
+    delete: Callable[[], object]
+
+
 class Uploads:
-    """Sets of uploaded files, each identified by a random key."""
+    """Sets of uploaded files, each in a scratch folder of its own and with a random key."""
 
     def __init__(self) -> None:
-        self._folder = Path(mkdtemp(prefix="gridpact-"))  # only this user can read it
-        self._sets: dict[str, list[Path]] = {}
-        weakref.finalize(self, shutil.rmtree, self._folder, ignore_errors=True)
+        self._sets: dict[str, _FileSet] = {}
+        # The members' data in a killed server's uploads should not wait for the next upload.
+        remove_abandoned_folders(choose_temporary_folder())
 
     async def receive(self, request: Request[Any, Any, Any]) -> str:
         """Store the files of the form field `files` and return their key.
@@ -71,41 +81,50 @@ class Uploads:
         Raises:
             NotFoundException: the upload was removed, or the server has restarted.
         """
-        if key not in self._sets:
+        files = self._sets.get(key)
+        # Not every program that cleans the temporary folder respects locks.
+        if files is None or not all(map(Path.exists, files.paths)):
             raise NotFoundException
-        return self._sets[key]
+        return files.paths
 
     def remove(self, key: str) -> None:
         """Delete an upload."""
-        self._sets.pop(key, None)
-        shutil.rmtree(self._folder / key, ignore_errors=True)
+        if files := self._sets.pop(key, None):
+            files.delete()
 
     def _keep(self, sent: Sequence[tuple[str, IO[bytes]]]) -> str:
         key = token_urlsafe(12)
-        folder = self._folder / key
-        folder.mkdir()
-        paths: list[Path] = []
-        for number, (sent_name, content) in enumerate(sent, start=1):
-            name = file_name(sent_name)
-            path = folder / name
-            if path.exists():  # The name may identify the meter, so it stays.
-                path = folder / f".{number}" / name
-                path.parent.mkdir()
-            with path.open("wb") as file:
-                shutil.copyfileobj(content, file)
-            if path.stat().st_size > FILE_BYTES_MAX:
-                shutil.rmtree(folder)
-                message = Message(
-                    "{name} is larger than {limit} MB. Split it into several files.",
-                    name=name,
-                    limit=FILE_BYTES_MAX // 2**20,
-                )
-                raise InputError([Problem("", message)])
-            paths.append(path)
-        self._sets[key] = paths
+        folder = make_scratch_folder("upload-")
+        delete = weakref.finalize(self, remove_scratch_folder, folder)
+        try:
+            self._sets[key] = _FileSet(_write_files(sent, folder), delete)
+        except BaseException:
+            delete()
+            raise
         while len(self._sets) > SETS_MAX:
             self.remove(next(iter(self._sets)))
         return key
+
+
+def _write_files(sent: Sequence[tuple[str, IO[bytes]]], folder: Path) -> list[Path]:
+    paths: list[Path] = []
+    for number, (sent_name, content) in enumerate(sent, start=1):
+        name = file_name(sent_name)
+        path = folder / name
+        if path.exists():  # The name may identify the meter, so it stays.
+            path = folder / f".{number}" / name
+            path.parent.mkdir()
+        with path.open("wb") as file:
+            shutil.copyfileobj(content, file)
+        if path.stat().st_size > FILE_BYTES_MAX:
+            message = Message(
+                "{name} is larger than {limit} MB. Split it into several files.",
+                name=name,
+                limit=FILE_BYTES_MAX // 2**20,
+            )
+            raise InputError([Problem("", message)])
+        paths.append(path)
+    return paths
 
 
 def file_name(sent: str) -> str:

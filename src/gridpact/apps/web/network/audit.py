@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, suppress
-from pathlib import Path
-from tempfile import TemporaryDirectory, TemporaryFile
+from tempfile import TemporaryFile
 from typing import IO, Any
 from zipfile import ZIP_DEFLATED, ZipFile
 
@@ -21,6 +20,7 @@ from gridpact.apps.web.framework.site import Site
 from gridpact.apps.web.network.records import list_check_codes, read_last_audit
 from gridpact.community.office import LEDGER
 from gridpact.core.errors import GridpactError
+from gridpact.core.scratch import scratch_folder
 from gridpact.node.storage.store import DATABASE, GENESIS
 from gridpact.node.verification.backup import copy_ledger
 
@@ -103,8 +103,8 @@ async def schedule_audits(app: Litestar) -> AsyncIterator[None]:
 @get(f"{PATH}/ledger.zip", guards=_GUARDS, sync_to_thread=True)
 def download_ledger(request: WebRequest) -> Stream:
     """Send a consistent copy of the ledger, which may be written to meanwhile."""
-    with TemporaryDirectory(prefix="gridpact-") as temporary:
-        copy = Path(temporary) / LEDGER
+    with scratch_folder() as temporary:
+        copy = temporary / LEDGER
         copy_ledger(get_context(request).folder.path / LEDGER, copy)
         file = TemporaryFile()  # noqa: SIM115 - `_read_chunks` closes it
         with ZipFile(file, "w", ZIP_DEFLATED) as archive:

@@ -8,7 +8,6 @@ import zlib
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path, PurePosixPath
-from tempfile import TemporaryDirectory
 from typing import IO, NoReturn
 from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile, ZipInfo
 
@@ -17,6 +16,7 @@ from gridpact.community.billing.issue_log import DOCUMENTS, read_closed_bills
 from gridpact.community.office import KEY, LEDGER, SETTINGS
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import public_key
 from gridpact.node.storage.store import GENESIS
@@ -98,8 +98,8 @@ def check_backup(folder: Path, backup: Path, progress: Progress) -> int:
 
 def check_archive(folder: Path, file: IO[bytes], progress: Progress) -> int:
     """Unpack an archive of `stream_archive` temporarily, and check it as `check_backup` does."""
-    with TemporaryDirectory() as temporary:
-        return check_backup(folder, unpack_archive(file, Path(temporary)), progress)
+    with scratch_folder() as temporary:
+        return check_backup(folder, unpack_archive(file, temporary), progress)
 
 
 def unpack_archive(file: Path | IO[bytes], target: Path) -> Path:

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from gridpact.core.codec import encode, sha256
 from gridpact.core.model import Agreement, Phase, Verdict
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.lab.studies.byzantine.alterations import with_other_proof
 from gridpact.lab.studies.byzantine.clearing import Market, Result
@@ -64,8 +64,8 @@ def grind_proof(market: Market, result: Result, rival: Result) -> Result:
 @starts_a_loop
 def clear_hour(market: Market, clearings: Sequence[Submission]) -> Hour:
     """Submit all bids to a new ledger, close the gate, submit the clearings and clear the hour."""
-    with TemporaryDirectory() as folder:
-        return asyncio.run(_clear_hour(Path(folder) / "ledger", market, clearings))
+    with scratch_folder() as folder:
+        return asyncio.run(_clear_hour(folder / "ledger", market, clearings))
 
 
 async def _clear_hour(folder: Path, market: Market, clearings: Sequence[Submission]) -> Hour:

@@ -11,7 +11,6 @@ Source: [SUN23], 3.1 and 3.2, which argue without measurements.
 from __future__ import annotations
 
 import asyncio
-import tempfile
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -20,6 +19,7 @@ from time import process_time
 from gridpact.core.codec import sha256
 from gridpact.core.errors import invariant
 from gridpact.core.model import Role, Verdict
+from gridpact.core.scratch import scratch_folder
 from gridpact.lab.studies.byzantine.messages import CHECK_US, decide_block
 from gridpact.lab.studies.chains.accuracy import Standing, describe_standing, simulate_elections
 from gridpact.lab.studies.chains.collection import (
@@ -322,8 +322,8 @@ def _work(
         finally:
             await engine.close()
 
-    with tempfile.TemporaryDirectory() as folder:
-        executed_ms, signed = asyncio.run(execute(Path(folder) / "ledger"))
+    with scratch_folder() as folder:
+        executed_ms, signed = asyncio.run(execute(folder / "ledger"))
     size = sum(len(envelope) + len(payload) for envelope, payload in signed)
     size += len(signed) * proofs * SIGNATURE_BYTES
     blocks = -(-size // BLOCK_BYTES)

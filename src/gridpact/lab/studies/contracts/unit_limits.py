@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from gridpact.core.model import Phase
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import PERMILLE, QUANTITY_MAX
 from gridpact.ledger.kernel.envelope import countersign
 from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
@@ -54,9 +54,9 @@ SALES = (
 @starts_a_loop
 def sign_sales(*, is_limited: bool) -> list[bool]:
     """Return whether a ledger accepts each of `SALES`, with or without generating unit limits."""
-    with TemporaryDirectory() as folder:
+    with scratch_folder() as folder:
         limits = [sale.limits if is_limited else _UNLIMITED for sale in SALES]
-        return asyncio.run(_sign_sales(Path(folder) / "ledger", limits))
+        return asyncio.run(_sign_sales(folder / "ledger", limits))
 
 
 async def _sign_sales(folder: Path, limits: list[UnitLimits | None]) -> list[bool]:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import tempfile
 from dataclasses import dataclass
-from pathlib import Path
 from random import Random
 
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.resource_usage import processor_s
 from gridpact.lab.studies.auction.study import BUYER_GAIN, SELLER_GAIN
@@ -124,8 +123,8 @@ def compare_days(play: Executor, days: dict[str, list[Hour]]) -> list[Comparison
 def measure_ledger() -> LedgerDay:
     """Trade the built-in day on a single-process ledger and measure its cost."""
     began = processor_s()
-    with tempfile.TemporaryDirectory() as folder:
-        result = run_scenario(builtin_scenario("rural-day-v1"), Path(folder) / "ledger")
+    with scratch_folder() as folder:
+        result = run_scenario(builtin_scenario("rural-day-v1"), folder / "ledger")
     return LedgerDay(processor_s() - began, result.sizes["store"] / 1e6)
 
 

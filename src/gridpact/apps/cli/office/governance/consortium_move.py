@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import typer
 
@@ -29,6 +28,7 @@ from gridpact.community.governance.summaries import summarize_proposals
 from gridpact.community.office import LEDGER, Office, command_line, is_moving
 from gridpact.community.trading.validators import Consortium
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.scratch import scratch_folder
 from gridpact.ledger.policy.moves import MoveProposal
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.client.submission import wait_until_current
@@ -112,8 +112,8 @@ def _propose(
 ) -> None:
     folder = office.folder
     again = command_line("move", folder)
-    with TemporaryDirectory() as scratch:
-        draft = draft_move(office, destination, Path(scratch))
+    with scratch_folder() as scratch:
+        draft = draft_move(office, destination, scratch)
         if earlier is not None:
             if earlier.changes == draft.changes:
                 return
@@ -127,7 +127,7 @@ def _propose(
         if is_dry:
             typer.echo(DRY_RUN)
             return
-        keep_grid(Path(scratch), folder)
+        keep_grid(scratch, folder)
     number = submit_proposal(folder, unlock_with(folder / DUTY_KEY), draft).number
     typer.echo(f"partners vote on it with `gridpact validator proposal approve FOLDER {number}`")
     typer.echo(f"once proposal {number} is approved, make a backup and run `{again}`")

@@ -6,7 +6,6 @@ import dataclasses
 import shlex
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -25,6 +24,7 @@ from gridpact.apps.cli.office.trading import market_options as options
 from gridpact.apps.cli.output import progress_bar
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
+from gridpact.core.scratch import scratch_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -227,8 +227,8 @@ def _begin(
     destination = _read_destination(command, office)
     if destination.founding.rehearsal_speed is not None and copy is None:
         require_copy(office)
-    with TemporaryDirectory() as scratch, progress_bar("checking the move"):
-        plan = plan_move(office, destination, Path(scratch))
+    with scratch_folder() as scratch, progress_bar("checking the move"):
+        plan = plan_move(office, destination, scratch)
     for line in _describe(office, destination, plan):
         typer.echo(line)
     if dry_run:

@@ -6,7 +6,6 @@ import dataclasses
 import shutil
 from contextlib import closing
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -25,6 +24,7 @@ from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER as PAYMENTS
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.scratch import scratch_folder
 from gridpact.core.text.translation import Message
 from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.rules.keys import bill_key
@@ -56,12 +56,12 @@ def rebuild_period(folder: Path, period: str, issue_date: date) -> Path:
         for file in folder.glob(f"{DOCUMENTS}/*/{PLAN}")
     }
     with (
-        TemporaryDirectory() as scratch,
+        scratch_folder() as scratch,
         closing(LedgerStore.open(folder / LEDGER, writable=False)) as store,
     ):
         # The folder itself cannot be read, since its payments refer to the lost documents.
         ignore = shutil.ignore_patterns(LEDGER, DOCUMENTS, PAYMENTS, "*.sqlite*")
-        copy = shutil.copytree(folder, Path(scratch, "office"), ignore=ignore)
+        copy = shutil.copytree(folder, scratch / "office", ignore=ignore)
         office = Office(copy, settings, _entries=LedgerCache().read(store))
         office.genesis = store.genesis
         if not last_day < issue_date <= clock.today(office):
