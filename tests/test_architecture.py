@@ -45,6 +45,7 @@ DETERMINISTIC = (
     "!core.files",
     "!core.scratch",
     "!core.startup",  # tunes the process, and computes nothing
+    "!core.tls",
     "consensus",
     "energy",
     "ledger",
