@@ -21,6 +21,7 @@ from gridpact.community.views.members.questions import (
     ask_about_plants,
     ask_about_terms,
 )
+from gridpact.community.views.members.shared_ibans import ask_about_shared_ibans
 from gridpact.community.views.members.table_questions import ask_about_reversals
 from gridpact.community.views.readings.devices.questions import ask_about_devices
 from gridpact.community.views.readings.questions import ask_about_totals, ask_about_unknown_messages
@@ -50,6 +51,7 @@ def list_plain_questions(office: Office) -> list[Question]:
     questions = (
         *ask_about_reversals(office),
         *ask_about_terms(office, [person.member for person in people]),
+        *ask_about_shared_ibans(office, people),
         *ask_about_columns(office),
         *ask_about_fees(office),
         *ask_about_grid_prices(office),
@@ -83,6 +85,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
     plain = (
         *ask_about_reversals(office),
         *ask_about_terms(office, [person.member for person in people]),
+        *ask_about_shared_ibans(office, people),
         *ask_about_columns(office),
         *ask_about_fees(office),
         *ask_about_grid_prices(office),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.billing.accepted_timeline import accept_values, list_undated_entries
@@ -47,6 +47,7 @@ from gridpact.community.views.corrections.questions import list_timeline_questio
 from gridpact.community.views.members.change_requests import check_reverted_requests
 from gridpact.community.views.members.erasure import check_erasure, describe_erasures
 from gridpact.community.views.members.questions import ask_about_column, ask_about_terms
+from gridpact.community.views.members.shared_ibans import ask_about_shared_ibans
 from gridpact.community.views.members.table_questions import check_reversals
 from gridpact.community.views.questions import apply_answers, is_answered, select_open
 from gridpact.core.errors import InputError, Problem
@@ -318,8 +319,11 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
             "sure that the request came from the member."
         )
         findings.append(Finding("bank_account_changed", Level.WARNING, text))
+    shared = ask_about_shared_ibans(office, update.people, read_people(office.folder))
     return [
         *findings,
+        # Only `answer` settles the question, so a prompt here would ask it twice.
+        *(replace(item.finding, level=Level.WARNING) for item in select_open(office, shared)),
         *list_findings("mandate_reference_reused", Level.WARNING, _check_mandates(office, update)),
         *(
             Finding("column_doubtful", Level.CONFIRM, item.message, item.is_advisory)

@@ -53,8 +53,10 @@ from gridpact.community.payments.write_offs import list_write_offs, sum_by_membe
 from gridpact.community.views.backups.office_copy import is_copy_required, require_latest_records
 from gridpact.community.views.billing.checks import check_batches, check_statements
 from gridpact.community.views.billing.monthly_run import check_bank_records
+from gridpact.community.views.members.shared_ibans import ask_about_shared_ibans
 from gridpact.community.views.members.table_questions import check_restored_accounts
 from gridpact.community.views.payments.bank_files import list_earlier_files
+from gridpact.community.views.questions import select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
@@ -326,8 +328,10 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         files = files_for_bank(office, datetime.combine(today, time()))
         require_issued_items(office, files)
         doubts = make_advisory(check_bank_records(office, today)) if files.batches else []
+        shared = ask_about_shared_ibans(office, read_people(office.folder) if files.batches else ())
         findings = [
             *list_left_out(files.left_out),
+            *(question.finding for question in select_open(office, shared)),
             *check_restored_accounts(office),
             *check_unmatched_entries(office),
             *check_batches(office, files.batches, today),

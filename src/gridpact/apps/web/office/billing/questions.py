@@ -66,6 +66,11 @@ _REMEDIES = {
         Message("Show members"),
         "/office/members",
     ),
+    "shared_iban": (
+        Message("Members have the same IBAN"),
+        Message("Show members"),
+        "/office/members",
+    ),
     "mandate_restored": (
         Message("An ended mandate is back"),
         Message("Show members"),

@@ -1,0 +1,63 @@
+"""Members with one IBAN are asked about once, however the IBAN arrives."""
+
+from datetime import date
+
+import pytest
+from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, TABLE, edit_members
+
+from gridpact import Community
+from gridpact.community.actions.billing.documents import ClosePeriod
+from gridpact.community.actions.members.edits import EditMember, ImportMembers
+from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.questions import LeaveAsItIs
+from gridpact.community.members.directory import read_people
+from gridpact.community.members.fields import format_member
+from gridpact.community.members.sites import Site
+from gridpact.community.office import Office
+from gridpact.community.views.questions import list_questions
+
+TODAY = date(2026, 8, 3)
+SPACED = "at48 3200 0000 1234 5864"
+
+
+def list_ids(office):
+    questions = list_questions(Office.open(office.folder))
+    return [item.id for item in questions if item.finding.code == "shared_iban"]
+
+
+def warns(office, action):
+    findings = action.plan(Office.open(office.folder), TODAY).findings
+    return any(item.code == "shared_iban" and not item.is_advisory for item in findings)
+
+
+def edit_ben(office, **fields):
+    (ben,) = (person for person in read_people(office.folder) if person.id == "m3")
+    return EditMember(format_member(ben.member, Site()) | fields, ben.id)
+
+
+@pytest.mark.parametrize(("iban", "is_shared"), [(SPACED, True), (NEW_IBAN, False), ("", False)])
+def test_a_table_an_edit_and_a_new_member_are_checked(june, tmp_path, iban, is_shared):
+    path = tmp_path / "members.csv"
+    path.write_text(TABLE.replace(SUN_IBAN, iban))
+    joiner = {"name": "Cleo", "iban": iban, "point-0": "AT" + "7" * 31, "from-0": "2026-09-01"}
+    for action in (ImportMembers(path), edit_ben(june, iban=iban, signed="", mandate="")):
+        assert warns(june, action) == is_shared
+    assert warns(june, EditMember(joiner)) == is_shared
+
+
+def test_the_question_stays_until_it_is_answered_and_returns_only_for_another_member(june):
+    edit_members(june, (BEN_IBAN, ADA_IBAN))
+    actions = ClosePeriod("2026-07"), CreateBankFiles()
+    assert list_ids(june) == ["shared-iban:m1-m3"]
+    assert all(warns(june, action) for action in actions)
+    assert not warns(june, edit_ben(june, town="Wels"))
+
+    Community(june.folder).apply(LeaveAsItIs("shared-iban:m1-m3"))
+    assert not any(warns(june, action) for action in actions)
+    edit_members(june, (ADA_IBAN, NEW_IBAN), (BEN_IBAN, NEW_IBAN))
+    assert list_ids(june) == []
+
+    edit_members(june, (BEN_IBAN, ADA_IBAN), (SUN_IBAN, ADA_IBAN))
+    Community(june.folder).apply(LeaveAsItIs("shared-iban:m1-m2-m3"))
+    edit_members(june, (SUN_IBAN, ADA_IBAN))
+    assert list_ids(june) == []
