@@ -221,7 +221,7 @@ class Matcher:
             payment = self._pay_in_full(row, references) or self._pay_in_part(row, references)
         else:
             payment = self._match_amount(row, min(members)) if len(members) == 1 else None
-        if payment is None:
+        if payment is None or any(self.increases_credit(row, *part) for part in payment.parts):
             return None
         owners = {self.items[reference].member.id for reference, _ in payment.parts}
         amount = len(payment.parts) > 1 or self._is_expected(row, *payment.parts[0])
@@ -233,6 +233,17 @@ class Matcher:
             contradicted |= self._may_be_unsigned_payout(*payment.parts[0])
         evidence = Evidence(bool(references), owners <= members, amount, contradicted)
         return payment if rule(evidence) else None
+
+    def increases_credit(self, row: BankRow, reference: str, cents: int) -> bool:
+        """Return whether incoming money would add to a credit note without returning its payout.
+
+        Such a row is probably the payout itself, from a table that omits minus signs.
+        """
+        item, booked = self.items[reference], self._booked[reference]
+        if reference not in self._credits or row.reason or cents <= max(item.open_cents, 0):
+            return False
+        # Tables have no reason codes, so a return shows only in its amount.
+        return not (-cents in booked and sum(booked) <= -cents)
 
     def allocate(self, row: BankRow, targets: Sequence[str]) -> Payment | None:
         """Divide a row among the references, or on the batch, that a person has named.
@@ -438,7 +449,9 @@ class Matcher:
         money received would double the credit.
         """
         item = self.items[reference]
-        return item.open_cents == -cents and (item.is_sales_account or not self._sum_paid(item))
+        is_ordered = self._sent[reference].count(-cents) > self._booked[reference].count(-cents)
+        is_payable = item.is_sales_account or is_ordered or not self._sum_paid(item)
+        return item.open_cents == -cents and is_payable
 
     def _is_unexplained(self, row: BankRow, reference: str, cents: int) -> bool:
         """Return whether an outgoing row exceeds both the open credit and a return with its fee."""

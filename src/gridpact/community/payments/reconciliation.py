@@ -165,6 +165,22 @@ class Reconciliation:
             ),
         )
 
+    def explain_credit(self, row: BankRow) -> Message | None:
+        """Return the remedy if incoming money names a credit, and so may be its payout."""
+        references = self.matcher.scanner.scan(row).references
+        if len(references) != 1 or not self.matcher.increases_credit(
+            row, references[0], row.net_cents
+        ):
+            return None
+        return Message(
+            "This is money received, but {number} is an amount that the community pays. If it is "
+            "the payout, its table lacks the minus sign. {remedy}",
+            number=self.matcher.items[references[0]].valid_number,
+            remedy=Message("Import that file again with --direction out.").in_browser(
+                Message("Undo the import, and take a statement with signs, such as CAMT.053.")
+            ),
+        )
+
     def find_entry(self, label: str) -> Entry | None:
         """Return the entry with an id such as E17."""
         number = label.upper().removeprefix("E")

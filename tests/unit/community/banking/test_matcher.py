@@ -54,10 +54,10 @@ def get_parts(payment):
         ([], row(-1000, OLD), None, ""),
         ([], row(-4000, CREDIT), {CREDIT: -4000}, "reference"),
         ([], row(-5001, CREDIT), {CREDIT: -5001}, "reference contradicted"),
-        ([], row(5000, CREDIT), {CREDIT: 5000}, "reference contradicted"),
+        ([], row(5000, CREDIT), None, ""),
         ([], row(5000, CREDIT, reason="AC04"), {CREDIT: 5000}, "reference"),
         ([pay(CREDIT, -5000)], row(5000, CREDIT), {CREDIT: 5000}, "reference amount"),
-        ([pay(CREDIT, -1000)], row(4000, CREDIT), {CREDIT: 4000}, "reference"),
+        ([pay(CREDIT, -1000)], row(4000, CREDIT), None, ""),
         ([pay(OLD, 400)], row(600, OLD), {OLD: 600}, "reference amount"),
         ([pay(OLD, 400)], row(1000, OLD), {OLD: 1000}, "reference amount"),
         ([pay(OLD, 1000)], row(-300, OLD), {OLD: -300}, "reference"),
@@ -81,6 +81,12 @@ def test_the_evidence_for_a_booking(paid, bank_row, parts, facts):
     if parts:
         assert payment.row == bank_row
         assert seen == [Evidence(*(name in facts.split() for name in Evidence._fields))]
+
+
+def test_an_ordered_refund_without_its_sign_is_no_further_payment():
+    refund = Batch("B-TWO", DAY, (BatchItem(OLD, -500, IBANS[0]),))
+    matcher = make_matcher(pay(OLD, 1500), batches=[refund])
+    assert not matcher.match(row(500, f"{OLD} {IBANS[0]}"), lambda facts: not facts.contradicted)
 
 
 def test_an_amount_alone_pays_the_invoice_that_is_due_first():

@@ -58,7 +58,7 @@ def row(cents: int, text: str, **given: object) -> BankRow:
         (4210, "R-2026-00011", []),
         (4210, "XR-2026-0001", []),
         (-4210, "R-2026-0001", []),  # nothing was paid that could come back
-        (2500, "GR-2026-0001", [("GR-2026-0001", 2500)]),  # which the community owes back
+        (2500, "GR-2026-0001", []),  # may be the payout itself, without its minus sign
     ],
 )
 def test_a_row_pays_what_it_names(cents: int, text: str, parts: list[tuple[str, int]]) -> None:

@@ -96,6 +96,19 @@ def test_a_stated_direction_replaces_the_entries_of_the_other_one(community, tmp
     assert [cents for cents, _ in list_valid_entries(community)] == [-21547, -200, 21547, 200]
 
 
+@pytest.mark.parametrize(
+    ("amounts", "direction", "is_unused"),
+    [("+2 -3", "out", True), ("+2 -3", "in", False), ("+2 3", "out", False), ("-2", "out", False)],
+)
+def test_money_received_despite_the_stated_direction_is_asked_about(
+    community, tmp_path, amounts, direction, is_unused
+):
+    path = tmp_path / "statement.csv"
+    path.write_text("Datum;Betrag" + "".join(f"\n16.01.2025;{n},00" for n in amounts.split()))
+    findings = community.json("bank import", path, "--direction", direction)["findings"]
+    assert ("direction_unused" in [item["code"] for item in findings]) == is_unused
+
+
 def test_a_reversal_with_a_sign_takes_nothing_back(community, tmp_path):
     path = tmp_path / "statement.csv"
     for amount in ("-2,00", "+2,00"):

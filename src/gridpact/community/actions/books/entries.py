@@ -11,6 +11,10 @@ from gridpact.community.actions.books.other_entries import (
     reverse_entry,
 )
 from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
+from gridpact.community.database.bank import PENDING
+from gridpact.community.payments.balances import entries_of
+from gridpact.community.payments.diverted_transfers import check_diverted_transfers
+from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.entries import Category
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain
@@ -52,14 +56,20 @@ class AddCashEntry(Action[None, str]):
 
 
 @dataclass(frozen=True)
-class CategorizeEntry(DirectAction[None]):
+class CategorizeEntry(Action[None, None]):
     """Set or change the category of a bank or cash entry."""
 
     voucher: str
     category: Category
     name = "categorize-entry"
-    needs_key = False
     title = Message("Categorizing an entry")
+
+    def plan(self, office: Office, today: date) -> Plan[None]:
+        """Check an unmatched bank entry, for which a category decides that it pays no invoice."""
+        entries = entries_of(office).values()
+        decided = [item for item in entries if item.label == self.voucher and item.state in PENDING]
+        findings = check_diverted_transfers(Reconciliation(office), decided) if decided else ()
+        return Plan(None, list(findings), needs_key=False)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the category."""

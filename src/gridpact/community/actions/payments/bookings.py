@@ -6,6 +6,7 @@ Each command checks all of its input first, then writes the database, and then t
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import partial
@@ -15,8 +16,9 @@ from gridpact.community.banking.statements import read_statements
 from gridpact.community.database.bank import PENDING, State, save_refund
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import read_mappings
-from gridpact.community.findings import Finding
+from gridpact.community.findings import Finding, Level
 from gridpact.community.payments import reassignment, remapping
+from gridpact.community.payments.diverted_transfers import check_diverted_transfers
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.other_items import suggest_accounts
 from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
@@ -30,7 +32,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from datetime import date
     from pathlib import Path
 
@@ -61,7 +63,7 @@ class Question(NamedTuple):
     similar: Entry | None
     """The entry that this one may duplicate."""
     note: Message | None = None
-    """The remedy if the entry names an invoice that is paid to its seller, or is a short sum."""
+    """The remedy if the entry names a direct invoice, is a short sum, or may be a payout."""
     accounts: tuple[OpenItem, ...] = ()
     """The payments on account of the members whose IBAN the entry has."""
     guesses: tuple[OpenItem, ...] = ()
@@ -102,7 +104,7 @@ class Draft:
     digests: Sequence[str]
     """The digests of the files, by which the inbox knows that they need no more attention."""
     findings: Sequence[Finding] = ()
-    """The way in which mapped tables were read, and the consequences of a changed mapping."""
+    """The way in which the files were read, and the consequences of mappings and decisions."""
 
     @property
     def has_news(self) -> bool:
@@ -207,6 +209,7 @@ def draft_booking(
         findings += remapping.void_misread_entries(
             books, content, read_again, answers.get("direction")
         )
+        findings += _check_direction(office, path, answers, content)
     places: reassignment.Places = defaultdict(list)
     imports = [(statement, books.read(statement.rows)) for statement in statements]
     records = plan_records(office, imports, len(books.stored), today)
@@ -226,6 +229,7 @@ def draft_booking(
         raise InputError([Problem(name, text) for name in contested])
     if files:
         books.match(set(scope) - set(uses))
+    before = dict(books.entries)
     for entry_id in _join(selected, ignored):
         reassignment.ignore(books, entry_id)
     for entry_id in _join(selected, duplicates):
@@ -235,7 +239,9 @@ def draft_booking(
         reassignment.assign(books, name, selected[name], paid[name].split(","))
     free = [entry_id for entry_id in scope if entry_id not in uses]
     kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
+    decided = [entry for entry in books.entries.values() if entry != before[entry.id]]
     books.match_waiting()
+    findings += check_diverted_transfers(books, decided)
     digests = [hash_file(path) for path in files]
     return Draft(books, today, statements, row_ids, scope, tuple(kept), records, digests, findings)
 
@@ -331,6 +337,24 @@ def _read_files(
     return contents
 
 
+def _check_direction(
+    office: Office, path: Path, answers: Mapping[str, str | None], content: Sequence[Statement]
+) -> Iterator[Finding]:
+    """Warn if `out` is stated for a file that marks rows as money in, and leaves none to it."""
+    if answers.get("direction") != "out":
+        return
+    with suppress(InputError):  # The file fits only the stated direction, so it has used that.
+        opposites = _read_file(office, path, answers, direction="in")
+        for statement, opposite in zip(content, opposites, strict=True):
+            if statement.rows == opposite.rows and any(row.cents > 0 for row in statement.rows):
+                text = Message(
+                    "{file} states the direction of every row, and has money received. Your "
+                    "choice of money paid does not apply to it.",
+                    file=statement.name,
+                )
+                yield Finding("direction_unused", Level.CONFIRM, text)
+
+
 def _join(selected: Mapping[str, Sequence[int]], names: Iterable[str]) -> list[int]:
     return [entry_id for name in dict.fromkeys(names) for entry_id in selected[name]]
 
@@ -368,6 +392,7 @@ def list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question,
 def _build_question(books: Reconciliation, entry: Entry) -> Question:
     row = entry.row
     note = books.explain_direct(row.text) or books.explain_short_sum(row)
+    note = note or books.explain_credit(row)
     matches = [(item, books.matcher.compare(row, item)) for item in books.matcher.suggest(row)]
     # Of a direct invoice's payment, only the other invoices that it names are likely.
     matches = [(item, same) for item, same in matches if not note or same.reference]

@@ -40,7 +40,8 @@ def sign_amounts(
     """Return the cents of a single amount column so that positive means received.
 
     Raises:
-        InputError: the direction is not certain, and the options do not state it.
+        InputError: the direction is not certain, and the options do not state it, or the table
+            contradicts them.
     """
     column = layout.amount_columns[0]
     # Even a row that was not executed proves that the bank writes minus signs.
@@ -69,9 +70,42 @@ def sign_amounts(
     if rows and "card" in layout.roles:
         doubt = Message("Credit card statements often show spending as positive.")
         return _use_answer(amounts, options, ask_for_direction(rows[0].place, doubt))
-    if rows and not is_signed and (question := _question_unsigned(layout, rows, options)):
-        return _use_answer(amounts, options, question)
+    if is_signed:
+        if options.direction == "out":
+            _require_signs(rows, column)
+    elif rows and options.direction:
+        _require_fitting_balance(layout, rows, options)
+        return _apply_direction(amounts, options.direction)
+    elif rows and (question := _question_unsigned(layout, rows, options)):
+        raise question
     return list(amounts)
+
+
+def _require_signs(rows: Sequence[Row], column: int) -> None:
+    """Reject an amount without a sign, which is money in where others have a minus sign."""
+    for row in rows:
+        amount = parse_amount(row.cell(column))
+        if amount and not amount.sign and row.read_cents(column) != 0:
+            reason = Message(
+                "The table has minus signs, so its amounts without a sign are money received."
+            )
+            raise _reject_direction(row.place, reason)
+
+
+def _require_fitting_balance(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> None:
+    """Reject a stated direction in which the table's balance does not move."""
+    opposite = 1 if options.direction == "out" else -1
+    if not options.is_replay and _has_balance(layout, rows, layout.columns("balance"), opposite):
+        reason = Message("The table's balance moves against the direction that you have chosen.")
+        raise _reject_direction(rows[0].place, reason)
+
+
+def _reject_direction(place: str, reason: Message) -> InputError:
+    message = Message(
+        "{reason} Change --direction, and import files with different directions one at a time.",
+        reason=reason,
+    ).in_browser(reason)
+    return rejection(place, message)
 
 
 def _read_marks(layout: Layout, rows: Sequence[Row], column: int) -> list[int]:
@@ -160,9 +194,8 @@ def _question_unsigned(
     is_bare = len(rows) > _BARE_ROWS_MAX and not (
         options.use_defaults or layout.columns("remittance", "iban", "account", "payer", "balance")
     )
-    # Only a balance or a column of payers contradicts a person who says that all rows are debits.
-    is_answered = bool(options.direction and (layout.key or not layout.columns("balance", "payer")))
-    may_be_debits |= is_answered or (not options.is_replay and _lowers_balance(layout, rows))
+    balances = layout.columns("balance") or (layout.other_columns if layout.key else ())
+    may_be_debits |= not options.is_replay and _has_balance(layout, rows, balances, -1)
     if may_be_debits or is_bare or has_both_parties or len(own_columns) > 1:
         return ask_for_direction(
             rows[0].place, Message("No amount has a sign, and no column states a direction.")
@@ -170,10 +203,10 @@ def _question_unsigned(
     return None
 
 
-def _lowers_balance(layout: Layout, rows: Sequence[Row]) -> bool:
-    """Tell whether a column runs like a balance only if all amounts are money out."""
+def _has_balance(layout: Layout, rows: Sequence[Row], columns: Sequence[int], only: int) -> bool:
+    """Tell whether a column runs like a balance only if all amounts have the sign `only`."""
     step = layout.find_date_step(rows)
-    for column in layout.columns("balance") or (layout.other_columns if layout.key else ()):
+    for column in columns:
         moves = [(layout.read_written_cents(row), row.read_cents(column) or 0) for row in rows]
         signs = {
             sign
@@ -181,7 +214,7 @@ def _lowers_balance(layout: Layout, rows: Sequence[Row]) -> bool:
             for sign in (1, -1)
             if all(new - old == sign * cents for (_, old), (cents, new) in pairwise(order))
         }
-        if signs == {-1}:
+        if signs == {only}:
             return True
     return False
 
@@ -199,4 +232,8 @@ def ask_for_direction(place: str, doubt: Message) -> InputError:
 def _use_answer(amounts: Sequence[int], options: ReadOptions, question: InputError) -> list[int]:
     if not options.direction:
         raise question
-    return [cents if options.direction == "in" else -cents for cents in amounts]
+    return _apply_direction(amounts, options.direction)
+
+
+def _apply_direction(amounts: Sequence[int], direction: str) -> list[int]:
+    return [cents if direction == "in" else -cents for cents in amounts]

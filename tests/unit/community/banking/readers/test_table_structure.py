@@ -128,9 +128,7 @@ def test_uncertain_columns_reject_the_whole_file(text):
         (f"Datum;Betrag;Art|{DAY};+1;S", [100]),
         (f"Datum;Betrag;|{DAY};+1;-", [100]),
         (f"Datum;Betrag;S/H|{DAY};1;H|{DAY};-2;S", [100, -200]),
-        (f"Datum;Betrag;Art;Status|{DAY};1;a;Booked|{DAY};-2;a;Pending", [100]),
-        (f"Datum;Betrag;Payer;Payee|{DAY};1;A;Us|{DAY};2;B;Us", [100, 200]),
-        *((f"Datum;Betrag;{title}" + f"|{DAY};1;" * 4, [100] * 4) for title in ("Payer", "Saldo")),
+        (f"Datum;Betrag|{DAY};-1|{DAY};0,00", [-100]),
         ("Datum;Betrag;Art" + "".join(f"|{DAY};1;w{word}" for word in "abcdefghi"), None),
         (f"{DAY};;1,00", None),
         (f"{DAY};1,00;", None),
@@ -155,12 +153,29 @@ def test_a_direction_is_certain_or_else_asked_for(text, expected):
         f"Datum;Betrag;Payee|{DAY};1;A|{DAY};1;B",
         "Datum;Betrag" + f"|{DAY};1" * 3,
         *(f"Datum;Betrag;{title}" + f"|{DAY};1;" * 4 for title in ("Zweck", "IBAN", "Account")),
+        *(f"Datum;Betrag;{title}" + f"|{DAY};1;" * 4 for title in ("Payer", "Saldo")),
+        f"Datum;Betrag;Payer;Payee|{DAY};1;A;Us|{DAY};1;B;Us",
+        f"Datum;Betrag;Saldo|{DAY};1;50,00",
         f"{DAY};R 17;1,00",
     ],
 )
 def test_a_stated_direction_overrides_the_default(text):
     assert cents(text) == [100] * text.count(DAY)
     assert cents(text, direction="out") == [-100] * text.count(DAY)
+
+
+@pytest.mark.parametrize(
+    ("text", "right", "wrong"),
+    [
+        (f"Datum;Betrag|{DAY};1|{DAY};-2", "in", "out"),
+        (f"Datum;Betrag;Art;Status|{DAY};1;a;Booked|{DAY};-2;a;Pending", "in", "out"),
+        (f"Datum;Betrag;Saldo|{DAY};1;50,00|16.07.2026;1;51,00", "in", "out"),
+        (f"Datum;Betrag;Saldo|{DAY};1;50,00|16.07.2026;1;49,00", "out", "in"),
+    ],
+)
+def test_a_direction_that_the_table_contradicts_is_rejected(text, right, wrong):
+    assert cents(text, direction=right)[0] == (100 if right == "in" else -100)
+    assert list_faulty_lines(text, direction=wrong) == [":2"]
 
 
 def test_debit_marks_must_be_in_one_column_that_no_payer_can_write():

@@ -102,7 +102,7 @@ def categorize(
 
     runner = Runner(command, folder, quiet=as_json)
     runner.run(CategorizeEntry(voucher, _parse_category(category, vat, neutral)))
-    _print_entries(runner.office, as_json, voucher)
+    _print_entries(runner.office, as_json, voucher, findings=runner.encode_findings())
 
 
 @entry.command()
@@ -137,7 +137,11 @@ def _parse_category(name: str, vat: str, is_neutral: bool) -> Category:
 
 
 def _print_entries(
-    office: Office, as_json: bool, voucher: str | None = None, year: int | None = None
+    office: Office,
+    as_json: bool,
+    voucher: str | None = None,
+    year: int | None = None,
+    **extra: object,
 ) -> None:
     from gridpact.community.views.books.entries import list_entries
     from gridpact.community.views.books.records import read_records
@@ -150,6 +154,6 @@ def _print_entries(
         if voucher in (None, row.voucher) and year in (None, row.day.year)
     ]
     if as_json:
-        print_records(records, entries=rows)
+        print_records(records, entries=rows, **extra)
     else:
         print_parts(records, [tabulate_entries(rows)])

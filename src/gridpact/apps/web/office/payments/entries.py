@@ -11,6 +11,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.framework.actions import perform
 from gridpact.apps.web.framework.addresses import own_path
+from gridpact.apps.web.framework.confirmation import ask_about_warnings
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import WebRequest, get_finances
@@ -98,7 +99,10 @@ def save_category(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     is_unmatched = any(entry.label == label for entry in finances.unmatched)
     if form.is_valid:
         try:
-            message = perform(request, CategorizeEntry(label, category)).summary
+            action = CategorizeEntry(label, category)
+            if question := ask_about_warnings(request, action, f"{PATH}/entries/{label}"):
+                return question
+            message = perform(request, action).summary
         except InputError as error:
             form.add_problems(error)
         else:
