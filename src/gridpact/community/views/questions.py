@@ -13,6 +13,7 @@ from gridpact.community.office import command_line
 from gridpact.community.question_types import Question
 from gridpact.community.readings.gross_values import ask_about_overlaps
 from gridpact.community.views.billing.grid_price_questions import ask_about_grid_prices
+from gridpact.community.views.billing.price_change_questions import ask_about_price_changes
 from gridpact.community.views.books.shares import ask_about_shares
 from gridpact.community.views.corrections.questions import list_timeline_questions
 from gridpact.community.views.members.fee_questions import ask_about_fees
@@ -55,6 +56,7 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_columns(office),
         *ask_about_fees(office),
         *ask_about_grid_prices(office),
+        *ask_about_price_changes(office),
         *ask_about_plants(office, people),
         *ask_about_overlaps(office.folder, people),
         *ask_about_devices(office, people),
@@ -89,6 +91,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
         *ask_about_columns(office),
         *ask_about_fees(office),
         *ask_about_grid_prices(office),
+        *ask_about_price_changes(office),
         *ask_about_totals(office, people),
     )
     # A replacement has the values of its period, and `check_facts` names those that differ.

@@ -18,6 +18,7 @@ from gridpact.community.office import Office
 from gridpact.community.tariffs.plausibility import check_size, check_start
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import LAST_DATE
 from gridpact.ledger.supply.terms import compute_earliest_price_change
 from gridpact.ledger.supply.types import SupplyContract
 from gridpact.node.signer.keyfile import SigningKey
@@ -88,7 +89,10 @@ class SignContractStep(Action[None, SignedStep]):
 
 def _check_price(office: Office, price: NewPrice, today: date) -> Iterator[Finding]:
     micro = price.price_micro_per_kwh
-    require_valid_price(office, micro)  # Nobody is to confirm a price that is then rejected.
+    # Nobody is to confirm a price or a day that the step then rejects.
+    require_valid_price(office, micro)
+    if price.first_day and price.first_day > LAST_DATE:
+        return
     if not price.contract_id:
         yield from check_start(
             Message("Offer", context="contract"), price.first_day or today, today
@@ -96,7 +100,9 @@ def _check_price(office: Office, price: NewPrice, today: date) -> Iterator[Findi
         return
     contract, subject = find_contract(office, price.contract_id), Message("Price")
     earliest = date.fromisoformat(compute_earliest_price_change(contract, today.isoformat(), micro))
-    day = max(price.first_day or earliest, earliest)
+    day = price.first_day or earliest
+    if not earliest <= day <= date.fromisoformat(contract.last_day):
+        return
     prices = micro, contract.get_price(str(day - timedelta(1))), contract.get_price(str(day))
     yield from check_size(subject, day, *(Decimal(cents_text(item)) for item in prices))
     changes = (date.fromisoformat(change.first_day) for change in contract.price_changes)

@@ -25,6 +25,8 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.payments.ledger_balances import begin_tracking
 from gridpact.community.readings.deliveries import ARCHIVE
+from gridpact.community.views.billing.price_change_questions import ask_about_price_changes
+from gridpact.community.views.questions import select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -66,6 +68,9 @@ class SaveSettings(Action[list[str], int]):
             findings = [*findings, *check_fees(office)]
         if any(key.startswith(("prices.", "time_of_day.")) for key in keys):
             findings += check_agreed_prices(office)
+        if any(key.startswith(("prices.", "time_of_day.", "tariffs.", "fees.")) for key in keys):
+            questions = select_open(office, ask_about_price_changes(office))
+            findings += [question.finding for question in questions]
         if before and (office.settings.first_billed_day or date.min) < before:
             text = Message(
                 "Periods before {day} are now offered for billing. Bill only those that the other "

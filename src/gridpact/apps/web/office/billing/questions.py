@@ -36,6 +36,16 @@ _REMEDIES = {
         Message("Review prices"),
         f"{_SETTINGS}/prices",
     ),
+    "large_change": (
+        Message("A price or fee changes by more than half"),
+        Message("Review prices"),
+        f"{_SETTINGS}/prices",
+    ),
+    "distant_start": (
+        Message("A price or fee begins years ahead"),
+        Message("Review prices"),
+        f"{_SETTINGS}/prices",
+    ),
     "group_without_fee": (
         Message("A fee group has no fee"),
         Message("Add fee"),

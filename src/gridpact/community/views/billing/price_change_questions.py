@@ -1,0 +1,72 @@
+"""Questions about likely typing mistakes in the settings' prices and fees.
+
+The file can be edited by hand, so no action's plan sees every change.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from gridpact.community import clock
+from gridpact.community.question_types import Question
+from gridpact.community.readings.day_prices import first_unbilled_day
+from gridpact.community.tariffs.plausibility import check_size, check_start
+from gridpact.community.tariffs.prices import GRID_KEYS, GRID_SUBJECTS
+from gridpact.core.text.translation import Message, verbatim
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
+    from gridpact.community.tariffs.prices import Steps
+
+
+_SUBJECTS = {
+    "shared": Message("Price for consumers"),
+    "delivered": Message("Price for producers"),
+    **GRID_SUBJECTS,
+}
+
+
+def ask_about_price_changes(office: Office) -> Iterator[Question]:
+    """Yield a question for each implausible change that no invoice has applied yet."""
+    unbilled = max(first_unbilled_day(office), office.settings.first_billed_day or date.min)
+    today = clock.today(office)
+    for key, subject, steps in _list_amounts(office.settings):
+        if not isinstance(steps, dict):
+            continue  # The timeline asks about a changed value without a date, and shows both.
+        previous_day = date.min
+        old = Decimal(0)
+        for day in sorted(steps):
+            new = Decimal(f"{steps[day]:.10g}")
+            if day >= unbilled:
+                is_ending = not new and _can_end(key)
+                for finding in () if is_ending else check_size(subject, day, new, old):
+                    yield Question(f"change:{key}:{day}", finding, f"{old} {new}", first_day=day)
+                # If an earlier year was meant, the very next documents are wrong.
+                for finding in check_start(subject, day, today, previous_day):
+                    yield Question(f"start:{key}:{day}", finding)
+            previous_day = day
+            old = new
+
+
+def _can_end(key: str) -> bool:
+    """Return whether the value 0 is the ordinary way to end a setting."""
+    return key.startswith(("fees.", "prices.fee_per_month")) or key.endswith(GRID_KEYS)
+
+
+def _list_amounts(settings: Settings) -> Iterator[tuple[str, Message, float | Steps]]:
+    """Yield the key, name and value of each setting that is an amount on documents."""
+    for name, subject in _SUBJECTS.items():
+        yield f"prices.{name}", subject, getattr(settings.prices, name)
+        for key, window in settings.time_of_day.items():
+            timed = Message("{price} in “{name}”", price=subject, name=window.label)
+            yield f"time_of_day.{key}.{name}", timed, getattr(window, name)
+    for name, price in settings.tariffs.items():
+        yield f"tariffs.{name}", Message("Tariff “{name}”", name=name), price
+    yield "prices.fee_per_month", Message("Monthly fee"), settings.prices.fee_per_month
+    for key, fee in settings.fees.items():
+        yield f"fees.{key}", verbatim(fee.text), fee.amount
