@@ -14,6 +14,7 @@ import gridpact
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "reference" / "public-interface.md"
+ACTIONS_PAGE = PAGE.with_name("python-actions.md")
 INTERNAL = ("gridpact.apps.cli", "gridpact.lab.")
 
 
@@ -54,12 +55,27 @@ def describe(target: object) -> dict[str, object]:
     return entry
 
 
+def read_actions() -> Iterator[tuple[str, dict[str, object]]]:
+    """Yield the entries of the actions, whose page gives only the module, in a heading."""
+    for section in ACTIONS_PAGE.read_text("utf-8").split("\n## `")[1:]:
+        module = section.partition("`")[0]
+        for name, arguments in re.findall(r"(?m)^\*\*`(\w+)\((.*)\)`\*\*$", section):
+            path = f"gridpact.community.actions.{module}.{name}"
+            entry = describe(pkgutil.resolve_name(path))
+            # The fields that the page leaves out are not promised.
+            internal = {field for field, _, _ in entry["parameters"]}
+            internal -= set(re.findall(r"(?:^|, )(\w+)", arguments))
+            parameters = [item for item in entry["parameters"] if item[0] not in internal]
+            members = [member for member in entry["members"] if member not in internal]
+            yield path, {"parameters": parameters, "members": members}
+
+
 def read_names() -> dict[str, dict[str, object]]:
-    entries = {}
+    entries = dict(read_actions())
     for name in sorted({*list_mentioned(), *list_exported()}):
         with suppress(ImportError, AttributeError):  # A file name such as gridpact.service.
             entries[name] = describe(pkgutil.resolve_name(name))
-    return entries
+    return dict(sorted(entries.items()))
 
 
 def record(folder: Path) -> None:

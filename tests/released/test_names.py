@@ -13,6 +13,8 @@ from enum import EnumType
 from pathlib import Path
 
 import pytest
+from tests.released.names import read_names
+from tools.reference.actions import ACTIONS
 
 RECORDS = sorted(Path(__file__).parent.glob("*/names.json"))
 
@@ -63,6 +65,14 @@ def find_problems(name, record):
 
 def test_every_release_has_a_record():
     assert {"6c60bda", "583b1d35", "bed4719a", "4b147aeb"} <= {path.parent.name for path in RECORDS}
+
+
+def test_the_recorder_finds_every_documented_action():
+    prefix = "gridpact.community.actions"
+    documented = {
+        f"{prefix}.{module}.{name}" for module, names in ACTIONS.items() for name in names.split()
+    }
+    assert documented <= read_names().keys()
 
 
 @pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.parent.name)

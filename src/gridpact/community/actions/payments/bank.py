@@ -400,6 +400,7 @@ class WithdrawBankFile(Action[None, Withdrawal]):
 
     file: str
     name = "withdraw-file"
+    needs_key = False
     title = Message("Withdrawing a bank file")
 
     def plan(self, office: Office, today: date) -> Plan[None]:
@@ -418,7 +419,7 @@ class WithdrawBankFile(Action[None, Withdrawal]):
         finding = Finding(
             "file_maybe_sent", Level.CONFIRM, join_messages(" ", size, text), is_advisory=True
         )
-        return Plan(None, [finding], needs_key=False)
+        return Plan(None, [finding], needs_key=self.needs_key)
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[Withdrawal]:
         """Withdraw the file."""
