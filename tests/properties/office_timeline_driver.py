@@ -1,7 +1,9 @@
 """Random edits of the settings and the member table, checked against `office_timeline_model`.
 
 After every step, either a question is open, or the documents and the accepted differences add up
-to the model's amounts. `python -m tests.properties.office_timeline_driver 0 500` runs some seeds.
+to the model's amounts. No edit removes an open question about another fact, and no difference that
+was left returns while its values stay. `python -m tests.properties.office_timeline_driver 0 500`
+runs some seeds.
 """
 
 import re
@@ -28,7 +30,10 @@ from gridpact.community.actions.types import Session
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.office import KEY, SETTINGS, Office
 from gridpact.community.views.corrections.pending import list_differences, list_waiting_rows
-from gridpact.community.views.corrections.questions import list_timeline_questions
+from gridpact.community.views.corrections.questions import (
+    list_open_differences,
+    list_timeline_questions,
+)
 from gridpact.node.signer.keyfile import unlock
 
 SETTINGS_TEXT = """
@@ -62,7 +67,13 @@ STATUS, OWN_PRICE = "vat:m3", "members.price"
 DATED_KEYS = [key for key in CHOICES if FACT_OF[key] not in ("house", "flat")]
 UNDATED_KEYS = [key for key in DATED_KEYS if key != "fees.meter.amount"]
 FIRST_DAYS = [*DAYS, DAYS[-1] + timedelta(days=1)]
+TABLE_FACTS = {"member", "tariff:social"}
+"""The facts that any import of the member table may bill."""
 BILL = AnswerDifferences(is_billed=True, reason="A mistake")
+
+
+def is_edited(fact, edited):
+    return fact in edited or (fact.startswith("member:") and "member" in edited)
 
 
 class TimelineSequence:
@@ -95,6 +106,10 @@ class TimelineSequence:
         self.has_stray_prices = False
         """Whether days may be settled at a price without a date that is not the timeline's."""
         self.is_answered, self.questions = True, []
+        self.asked = set()
+        """The period and the fact of each open difference after the last step."""
+        self.edited = set()
+        """The facts whose differences this step's edit may remove, if the step is an edit."""
         self.log = [f"billing by {billing}, correction_days = {correction_days}"]
         values = {key.split(".")[-1]: repr(steps[START]) for key, steps in self.timeline.items()}
         self.log.append(", ".join(f"{key} = {own[START]}" for key, own in self.timeline.items()))
@@ -130,6 +145,7 @@ class TimelineSequence:
     def write(self, key, steps):
         """Enter a value in the settings or in the member table, which is then imported."""
         self.is_answered = False
+        self.edited |= {FACT_OF[key], *(TABLE_FACTS if key == STATUS else ())}
         self.log.append(f"{key} = {model.write_value(steps)}")
         if self.cancelled in (0, 1):  # The replacement may adopt the edit.
             place, written = (self.cancelled, FACT_OF[key]), self.timeline | {key: steps}
@@ -150,6 +166,9 @@ class TimelineSequence:
 
     def write_rows(self, key, steps):
         self.timeline[key], self.is_answered = steps, False
+        self.edited |= TABLE_FACTS
+        if key.endswith("holder"):  # A fee may have concerned only the former holder.
+            self.edited.add("fees")
         self.log.append(f"{key} = {model.write_value(steps)}")
         self.import_table()
 
@@ -282,13 +301,14 @@ class TimelineSequence:
     def answer_differences(self, is_billed=None):
         """Bill the differences or leave them, after checking the question's amounts."""
         invoiced, office = self.invoiced, self.office
-        places = invoiced.list_differences(self.timeline)
+        waiting = {FACT_OF[key] for key in self.undated}
+        places = [p for p in invoiced.list_differences(self.timeline) if p[1] not in waiting]
         is_known = None not in invoiced.billed.values()
         plan = BILL.plan(office, self.today)
         if "replacement_waits" in {finding.code for finding in plan.findings}:
             assert self.cancelled is not None
         elif is_known and self.cancelled is None:  # Else a correction may wait for a replacement.
-            self.check_announced(plan.preview.amounts)
+            self.check_announced(plan.preview.amounts, waiting)
         if is_billed is None:  # The model cannot leave values that it does not know.
             is_billed = not is_known or self.rng.random() < 0.35
         self.apply(BILL if is_billed else AnswerDifferences(is_billed=False))
@@ -297,7 +317,8 @@ class TimelineSequence:
                 self.bill(place)
             else:
                 invoiced.left[place] = model.select_values(self.timeline, *place)
-        self.is_answered = True
+        self.is_answered = not waiting
+        self.counts["answers beside a missing first day"] += bool(waiting)
         age = "open" if DAYS[0] in office.open_days() else "ended"
         self.counts[f"differences {'billed' if is_billed else 'left'}, {age} days"] += 1
 
@@ -369,7 +390,8 @@ class TimelineSequence:
             events += [self.date_own_price] * 5
         elif self.unread_days != DAYS and len(self.timeline["house.holder"]) == 1:
             events += [self.overwrite_own_price]
-        if "correction" in self.questions:
+        # The model does not know which of the house's holders wait for the first day of a price.
+        if "correction" in self.questions and not self.undated_price:
             events += [self.answer_differences] * 8
         if self.cancelled is not None:
             events += [self.replace_document] * 4
@@ -388,6 +410,7 @@ class TimelineSequence:
         keys = [*self.undated, OWN_PRICE] if self.undated_price else self.undated
         assert first_days == {f"first-day:{key}" for key in keys}, self.questions
         assert not (self.is_answered and self.questions), "an answered question has returned"
+        self.check_differences()
         # Until its replacement, the office's task is the cancelled document.
         if self.questions or self.cancelled is not None:
             return
@@ -401,6 +424,24 @@ class TimelineSequence:
         today = max(self.today, self.find_closing_day(period))
         bills = preview(self.office, self.periods[period], today)
         self.check_totals([item for bill in bills for item in bill.documents], period + 1)
+
+    def check_differences(self):
+        differences = list_open_differences(self.office) if "correction" in self.questions else {}
+        asked = {
+            (self.periods.index(period), item.fact)
+            for period, items in differences.items()
+            for item in items
+        }
+        if self.edited:
+            others = {(p, f) for p, f in self.asked if not is_edited(f, self.edited)}
+            assert others <= asked, f"an edit has removed an unrelated question: {others - asked}"
+            self.counts["edits beside an unrelated question"] += bool(others)
+        left = {
+            place for place in self.invoiced.left if self.invoiced.is_left(self.timeline, place)
+        }
+        assert not left & asked, f"an answered question has returned: {left & asked}"
+        self.counts["edits beside an answered question"] += bool(left and self.edited)
+        self.asked, self.edited = asked, set()
 
     def check_totals(self, drafts, period_count):
         """Compare the documents with the model, within half a cent for each row and VAT rate."""
@@ -420,14 +461,14 @@ class TimelineSequence:
         assert not wrong, f"invoiced totals differ, and no question is open: {wrong}"
         self.counts["comparisons of totals"] += 1
 
-    def check_announced(self, amounts):
+    def check_announced(self, amounts, waiting):
         """Compare the question's amounts, which are the accepted differences if they are left."""
         rest = Counter()
         for item in amounts:
             sign = 1 if item.kind == "invoice" else -1
             rest[int(item.name.split()[-1])] += sign * item.cents
         for period in range(min(2, self.closed_count)):
-            rest.subtract(self.invoiced.sum_expected(self.timeline, period))
+            rest.subtract(self.invoiced.sum_expected(self.timeline, period, waiting))
             rest.update(self.invoiced.sum_billed(period))
         wrong = {number: float(cents) for number, cents in rest.items() if abs(cents) > 4}
         assert not wrong, f"the question's amounts differ: {wrong}"

@@ -170,13 +170,13 @@ class Invoiced:
         # A monthly fee that changes on a day on which nobody joins needs no answer.
         return sum_due(period, facts) != sum_due(period, facts | {fact: values})
 
-    def sum_expected(self, timeline, period):
-        """Return a period's amounts by the timeline, apart from the accepted differences."""
+    def sum_expected(self, timeline, period, waiting=()):
+        """Return a period's amounts by the timeline, apart from left and `waiting` facts."""
         facts = {fact: select_values(timeline, period, fact) for fact in FACTS}
         left = {
             fact: self.billed[period, fact]
             for fact in FACTS
-            if self.is_left(timeline, (period, fact))
+            if fact in waiting or self.is_left(timeline, (period, fact))
         }
         return sum_due(period, facts | left)
 

@@ -1,4 +1,4 @@
-"""Random edits of prices, fees, VAT and members by hand, and two faults that they must expose."""
+"""Random edits of prices, fees, VAT and members by hand, and faults that they must expose."""
 
 from collections import Counter
 
@@ -47,6 +47,27 @@ def test_a_handover_that_was_left_is_asked_about_as_a_whole_when_its_price_chang
     sequence.write_rows("house.price", sequence.timeline["house.price"] | {DAYS[2]: 30})
     sequence.answer_differences(is_billed=True)
     sequence.finish()
+
+
+def overwrite_a_price_beside_a_question(sequence):
+    set_fee(sequence, {START: 2, DAYS[0]: 3})
+    sequence.check_step()
+    sequence.undated["prices.shared"] = DAYS[-1]
+    sequence.timeline["prices.shared"] = sequence.seen["prices.shared"] | {DAYS[-1]: 25}
+    sequence.write("prices.shared", {START: 25})
+    sequence.check_step()
+
+
+def test_a_fee_is_billed_while_a_price_lacks_its_first_day(sequence):
+    overwrite_a_price_beside_a_question(sequence)
+    sequence.answer_differences(is_billed=True)
+    sequence.finish()
+
+
+def test_a_question_that_hides_another_is_caught(sequence, monkeypatch):
+    monkeypatch.setattr("gridpact.community.facts.fees.Fees.depends_on", lambda *_: True)
+    with pytest.raises(AssertionError, match="removed an unrelated question"):
+        overwrite_a_price_beside_a_question(sequence)
 
 
 @pytest.mark.parametrize(

@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 
 from gridpact.community.database.cache import cache_query
+from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
+    from pathlib import Path
     from sqlite3 import Connection
 
 LEAVE = "leave"
@@ -44,6 +46,21 @@ def encode_by_day(values: Mapping[date, object]) -> str:
         first_day = runs.pop()[0] if is_continued else day
         runs.append((first_day, day, values[day]))
     return msgspec.json.encode(runs, order="deterministic").decode()
+
+
+def decode_by_day(text: str) -> dict[date, object]:
+    """Return the values of `encode_by_day`, or none for the text of an answer of version 0.4.0."""
+    try:
+        runs = msgspec.json.decode(text, type=list[tuple[date, date, object]])
+    except msgspec.DecodeError:
+        return {}
+    return {day: value for first, last, value in runs for day in days_between(first, last)}
+
+
+def read_left_items(folder: Path, subject: str) -> list[str]:
+    """Return the words of the value that was left, for a question about several items."""
+    answer = read_answers(folder).get(subject)
+    return answer.value.split() if answer and answer.answer == LEAVE else []
 
 
 @cache_query

@@ -50,6 +50,8 @@ class Comparison(NamedTuple, Generic[V]):
     key: str
     subject: Message
     by_day: Mapping[date, Sides[V]]
+    unused_days: frozenset[date] = frozenset()
+    """The days on which nobody is billed by the fact."""
 
 
 @dataclass(frozen=True)
@@ -64,6 +66,7 @@ class Difference(Generic[V]):
     present: str
     """Both sides in the notation of `FactKind.write`."""
     by_day: Mapping[date, Sides[V]]
+    unused_days: frozenset[date] = frozenset()
 
     @property
     def fact(self) -> str:
@@ -147,12 +150,12 @@ class FactKind(ABC, Generic[V]):
 
     def compare(self, comparisons: Iterable[Comparison[V]], period: str) -> Iterator[Difference[V]]:
         """Yield a difference for each fact whose values differ on any day."""
-        for key, subject, by_day in comparisons:
+        for key, subject, by_day, unused_days in comparisons:
             if changes := self.find_changes(by_day):
                 shown = {day: by_day[day] for day in changes} if self.is_energy else by_day
                 billed = self.write({day: sides.billed for day, sides in shown.items()})
                 present = self.write({day: sides.present for day, sides in shown.items()})
-                yield Difference(self, key, period, subject, billed, present, shown)
+                yield Difference(self, key, period, subject, billed, present, shown, unused_days)
 
     # Asking
 
@@ -163,6 +166,14 @@ class FactKind(ABC, Generic[V]):
     def changes_amounts(self, billing: BillingFacts, item: Difference[V]) -> bool:
         """Return whether a difference is worth a question."""
         return True
+
+    def depends_on(self, billing: BillingFacts, item: Difference[V], entry: Entry) -> bool:
+        """Return whether the missing first day of an entry can change or remove a difference."""
+        if entry.fact != item.fact:
+            return False
+        # Energy is corrected by day, so a time window that begins in May cannot reach April.
+        last_day = billing.office.settings.days_of(item.period)[1]
+        return not self.is_energy or (entry.since or date.min) <= last_day
 
     def list_points(self, billing: BillingFacts, item: Difference[V]) -> set[str]:
         """Return the metering points whose other differences need the same answer."""

@@ -5,14 +5,15 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, Any
 
-from gridpact.community.database.answers import LEAVE, Answer, read_answers
+from gridpact.community.database.answers import LEAVE, Answer, decode_by_day, read_answers
 from gridpact.community.facts.base import Difference, FactKind
-from gridpact.community.facts.kinds import KINDS
+from gridpact.community.facts.kinds import KINDS, get_kind
 from gridpact.community.facts.prices import PRICES
 from gridpact.community.facts.tariffs import TARIFFS
 from gridpact.community.ledger_days import find_first_correctable_day
-from gridpact.community.members.timeline import get_tariffs
+from gridpact.community.members.timeline import Entry, get_tariffs
 from gridpact.community.tariffs.steps import convert_tariffs, replace_days
+from gridpact.core.errors import InputError
 from gridpact.energy.tables.calendar import LAST_DATE
 
 if TYPE_CHECKING:
@@ -36,18 +37,18 @@ def list_differences(
 
 
 def find_differences(
-    billing: BillingFacts, *, are_left: bool = False
+    billing: BillingFacts, undated: Sequence[Entry] = (), *, are_left: bool = False
 ) -> dict[str, list[Difference[Any]]]:
     """Return by invoiced period, in order, the differences that wait for an answer.
 
     Args:
+        undated: entries whose first day is missing. Differences that depend on one are left out.
         are_left: return those instead that were left as invoiced.
     """
     answers = read_answers(billing.office.folder)
     differences: dict[str, list[Difference[Any]]] = {}
     for period in sorted(billing.closed, key=billing.office.settings.days_of):
-        kinds = [kind for kind in KINDS if kind.may_differ(billing, period)]
-        items = list_differences(billing, period, kinds)
+        items = _list_independent(billing, period, undated)
         left = _select_left(billing, answers, items)
         for item in items:
             if (item.fact in left) == are_left and item.kind.changes_amounts(billing, item):
@@ -69,7 +70,12 @@ def is_left(answers: Mapping[str, Answer], item: Difference[Any]) -> bool:
     answer = answers.get(f"{item.period}:{item.fact}")
     if answer is None or answer.answer != LEAVE:
         return False
-    return answer.value in (item.values, _write_released_answer(item))
+    if answer.value in (item.values, _write_released_answer(item)):
+        return True
+    # The answer about a tariff still holds if its member turns out to have left earlier.
+    covered = decode_by_day(answer.value)
+    used = {day: covered[day] for day in covered.keys() - item.unused_days}
+    return used == decode_by_day(item.values)
 
 
 def correct_open_tariffs(office: Office) -> Office:
@@ -98,18 +104,48 @@ def _write_released_answer(item: Difference[Any]) -> str:
     return f"{item.billed} -> {item.present}{days}"
 
 
+def _list_independent(
+    billing: BillingFacts, period: str, undated: Sequence[Entry]
+) -> list[Difference[Any]]:
+    """Return the differences of a period that are the same whichever first days are named."""
+    items = []
+    for kind in KINDS:
+        try:
+            if kind.may_differ(billing, period):
+                items += list_differences(billing, period, [kind])
+        except InputError:
+            # A new VAT status may have no rate on days for which it is not meant.
+            if not any(get_kind(entry.fact) is kind for entry in undated):
+                raise
+    dependent = {
+        item.fact
+        for item in items
+        if any(item.kind.depends_on(billing, item, entry) for entry in undated)
+    }
+    waiting = _add_other_sides(billing, items, dependent)
+    return [item for item in items if item.fact not in waiting]
+
+
 def _select_left(
     billing: BillingFacts, answers: Mapping[str, Answer], items: Sequence[Difference[Any]]
 ) -> set[str]:
-    """Return the facts of a period that stay as invoiced.
+    """Return the facts of a period that stay as invoiced."""
+    unanswered = {item.fact for item in items if not is_left(answers, item)}
+    return {item.fact for item in items} - _add_other_sides(billing, items, unanswered)
 
-    If one side of a handover changes again, both sides need a new answer. Billing only one would
-    give the metering point two holders, or none.
+
+def _add_other_sides(
+    billing: BillingFacts, items: Sequence[Difference[Any]], facts: set[str]
+) -> set[str]:
+    """Return some facts of a period, and those that a handover ties to them.
+
+    Both sides of a handover need the same answer. Billing only one would give the metering point
+    two holders, or none.
     """
-    left = {item.fact for item in items if is_left(answers, item)}
-    points = {item.fact: item.kind.list_points(billing, item) for item in items}
-    while reopened := {
-        fact for fact in left if any(points[fact] & points[other] for other in points.keys() - left)
+    points = {item.fact: item.kind.list_points(billing, item) for item in items if facts}
+    tied = set(facts)
+    while added := {
+        fact for fact in points.keys() - tied if any(points[fact] & points[other] for other in tied)
     }:
-        left -= reopened
-    return left
+        tied |= added
+    return tied

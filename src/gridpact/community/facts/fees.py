@@ -12,6 +12,7 @@ from gridpact.community.billing.series import Series
 from gridpact.community.database.period_facts import FeeSchedule
 from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
 from gridpact.community.facts.descriptions import Part, ShownValue, describe_fee
+from gridpact.community.facts.fee_groups import FEE_GROUPS
 from gridpact.community.governance.fee_checks import check_fees, require_agreed_fees
 from gridpact.community.members.timeline import Entry, find_since
 from gridpact.community.readings.day_prices import describe_by_day
@@ -101,6 +102,14 @@ class Fees(FactKind[Schedule]):
             # A fee may matter only for a new holder whose handover is part of the same question.
             for member in (billing.get_billed_member(member_id, period), person.member)
         )
+
+    def depends_on(self, billing: BillingFacts, item: Difference[Schedule], entry: Entry) -> bool:
+        if entry.fact != FEE_GROUPS.name_fact(entry.member):
+            return super().depends_on(billing, item, entry)
+        # A period that was invoiced without groups adopts them along with the first fee for one.
+        present = item.by_day[max(item.by_day)].present
+        has_groups = present is not None and any(fee.group for fee in present.others.values())
+        return has_groups and entry.member not in billing.get(item.period).groups
 
     def adopt(
         self, plan: Adoption, billing: BillingFacts, item: Difference[Schedule], today: date

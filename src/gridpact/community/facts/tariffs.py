@@ -43,12 +43,14 @@ class Tariffs(FactKind[int | None]):
                 continue
             people = read_people(office.folder)
             holdings = [h for person in people for h in person.member.holdings if h.tariff == name]
+            days = days_between(*settings.days_of(period))
             by_day = {
                 day: Sides(get_tariff_price(billed, day), get_tariff_price(present, day))
-                for day in days_between(*settings.days_of(period))
+                for day in days
                 if settings.has_own_prices(day) and select_held(holdings, day)
             }
-            yield Comparison(name, Message("Tariff “{name}”, in cents per kWh", name=name), by_day)
+            subject = Message("Tariff “{name}”, in cents per kWh", name=name)
+            yield Comparison(name, subject, by_day, frozenset(days).difference(by_day))
 
     def adopt(
         self, plan: Adoption, billing: BillingFacts, item: Difference[int | None], today: date

@@ -45,6 +45,13 @@ def get_timeline(office: Office) -> Timeline:
     return timeline
 
 
+def list_undated_entries(office: Office) -> list[Entry]:
+    """Return the entries whose first day is missing, with that of each metering point."""
+    timeline = get_timeline(office)
+    others = (entry for entry in timeline.undated.values() if not entry.question)
+    return [*others, *(entry for rows in timeline.rows.values() for entry in rows.values())]
+
+
 def revert_undated(office: Office, people: Sequence[Person]) -> list[Person]:
     """Return the members as they were before the changes whose first day is missing."""
     timeline = get_timeline(office)

@@ -10,11 +10,13 @@ from msgspec.structs import replace
 
 from gridpact.community.billing.series import Series, classify_vat
 from gridpact.community.database.period_facts import PeriodFacts
+from gridpact.community.database.timeline import read_timeline
 from gridpact.community.facts.base import Adoption, Comparison, Difference, FactKind, Scope, Sides
 from gridpact.community.facts.descriptions import Part, ShownValue
 from gridpact.community.governance.vat_checks import require_agreed_vat
 from gridpact.community.invoicing import Vat
 from gridpact.community.member_types import Member
+from gridpact.community.members.point_terms import to_steps
 from gridpact.community.members.timeline import Entry, find_since, find_start
 from gridpact.community.settings import get_status_on
 from gridpact.core.text.translation import Message
@@ -62,6 +64,22 @@ class VatStatuses(FactKind[Vat]):
             else status != recorded[party]
             and any(get_status_on(status, d) != get_status_on(recorded[party], d) for d in days)
             for party, status in billing.get_present(period).statuses.items()
+        )
+
+    def depends_on(self, billing: BillingFacts, item: Difference[Vat], entry: Entry) -> bool:
+        """Return whether the entry is the seller's status, or a buyer's that decides the rate."""
+        buyer = entry.member
+        if entry.fact == item.fact or entry.fact != self.name_fact(buyer):
+            return entry.fact == item.fact
+        office = billing.office
+        accepted = to_steps(entry.get_accepted(read_timeline(office.folder)))
+        statuses = {"": office.settings.vat, buyer: {d: str(name) for d, name in accepted.items()}}
+        return any(
+            self.normalize(billing.apply_statuses(series, day, statuses), day)
+            != self.normalize(billing.get_present_vat(series, day), day)
+            for series in _list_taxed_days(billing, item.period)
+            if series.parties == (item.key, buyer)
+            for day in billing.list_days(item.period)
         )
 
     def adopt(

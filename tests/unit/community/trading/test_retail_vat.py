@@ -61,6 +61,12 @@ def test_an_answered_warning_stays_quiet(community, tmp_path):
     table.write_text(TABLE.replace("Ada Moser", "Ada Kern"), "utf-8")
     assert select(community.apply(ImportMembers(table)).findings) == []
     assert "38.4" not in run("community", "status", community.folder)
+    assert "38.4" not in run("community", "terms", community.folder)
+    assert select(community.plan(ChangeTerms({"network_fee": "4"})).findings) == []
+    old = read_settings_text(community.folder)
+    dated = 'vat = {2020-01-01 = "small_business", 2021-01-01 = "standard"}'
+    edit = SaveSettings(old._replace(text=old.text.replace('vat = "standard"', dated)))
+    assert select(community.apply(edit).findings) == []
 
 
 def test_an_acknowledged_warning_is_a_note(community):

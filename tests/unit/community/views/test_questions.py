@@ -132,6 +132,33 @@ def test_an_answer_covers_only_the_values_that_were_seen(office):
     assert list_ids(office) == ["low-prices"]
 
 
+def test_an_answer_about_low_prices_covers_a_narrower_gap(office):
+    import_table(office, "Preis ct/kWh", "9", "", f"Ben Kern;{BEN};Verbrauch;8")
+    leave(office, "low-prices")
+    assert import_table(office, "Preis ct/kWh", "9", "", f"Ben Kern;{BEN};Verbrauch;") == []
+    assert list_ids(office) == []
+
+
+def test_an_answer_about_the_own_iban_covers_the_members_who_still_have_it(office):
+    iban = "AT611904300234573201"
+    edit_settings(office, iban=f'"{iban}"')
+    import_table(office, "IBAN", iban, iban)
+    leave(office, "own-iban")
+    import_table(office, "IBAN", iban, "AT483200000012345864")
+    assert list_ids(office) == []
+    import_table(office, "IBAN", iban, "AT483200000012345864", f"Ben Kern;{BEN};Verbrauch;{iban}")
+    assert list_ids(office) == ["own-iban"]
+
+
+def test_the_checklist_for_a_switch_follows_an_answer(office):
+    import_table(office, "Tarif", "Haus")
+    edit_settings(office, notes="[]\nfirst_billed_day = 2026-11-01")
+    with clicking(office.folder) as client:
+        assert "Haus" in client.get("/office/launch/switch").text
+        leave(office, "tariff:Haus")
+        assert "Haus" not in client.get("/office/launch/switch").text
+
+
 @pytest.mark.parametrize(
     ("column", "ada", "sun", "is_asked"),
     [

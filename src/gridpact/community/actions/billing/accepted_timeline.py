@@ -16,7 +16,7 @@ from gridpact.community.database.timeline import (
 )
 from gridpact.community.facts.differences import build_answers, find_differences
 from gridpact.community.facts.replacements import split_differences
-from gridpact.community.facts.timeline import get_timeline
+from gridpact.community.facts.timeline import get_timeline, list_undated_entries
 from gridpact.community.findings import Finding, Level
 from gridpact.community.members.timeline import Entry, get_tariffs
 from gridpact.community.modes.lookup import get_mode
@@ -73,13 +73,6 @@ def accept_values(office: Office, entries: Iterable[Entry]) -> None:
         values = get_timeline(office).values | accepted
         with write_database(office.folder) as db:
             save_timeline(db, values)
-
-
-def list_undated_entries(office: Office) -> list[Entry]:
-    """Return the entries whose first day is missing, with that of each metering point."""
-    timeline = get_timeline(office)
-    others = (entry for entry in timeline.undated.values() if not entry.question)
-    return [*others, *(entry for rows in timeline.rows.values() for entry in rows.values())]
 
 
 def accept_corrected_values(

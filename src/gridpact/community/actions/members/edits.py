@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from gridpact.community.actions.billing.accepted_timeline import accept_values, list_undated_entries
+from gridpact.community.actions.billing.accepted_timeline import accept_values
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
 from gridpact.community.actions.members.erasure import Erasure, forget
 from gridpact.community.actions.members.registration.admission import (
@@ -26,6 +26,7 @@ from gridpact.community.actions.types import (
 from gridpact.community.banking.sepa_rules import explain_reused_reference
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.doubtful_columns import save_doubtful_columns
+from gridpact.community.facts.timeline import list_undated_entries
 from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.members.applications import find_application, set_accepting

@@ -26,7 +26,7 @@ from gridpact.community.office import command_line
 from gridpact.community.payments.ledger_balances import begin_tracking
 from gridpact.community.readings.deliveries import ARCHIVE
 from gridpact.community.views.billing.price_change_questions import ask_about_price_changes
-from gridpact.community.views.questions import select_open
+from gridpact.community.views.questions import apply_answers, select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -63,7 +63,10 @@ class SaveSettings(Action[list[str], int]):
                 keys.append(f"{table}.password")
         summary = Message("Changed: {fields}.", fields=", ".join(keys))
         has_new_vat = any(key.partition(".")[0] == "vat" for key in keys)
-        findings = [*get_mode(office).check_prices(), *check_vat(office)] if has_new_vat else []
+        findings: list[Finding] = []
+        if has_new_vat:
+            findings += apply_answers(office, get_mode(office).check_prices())
+            findings += check_vat(office)
         if any(key.startswith(("fees.", "prices.fee_per_month")) for key in keys):
             findings = [*findings, *check_fees(office)]
         if any(key.startswith(("prices.", "time_of_day.")) for key in keys):

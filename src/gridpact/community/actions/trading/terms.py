@@ -16,6 +16,7 @@ from gridpact.community.office import Task
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.terms import check_new_terms, format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
+from gridpact.community.views.questions import apply_answers
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import list_proposals
@@ -64,7 +65,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         ]
         if self.values.keys() & {"retail", "network_fee"}:
             day, retail = date.fromisoformat(first.first_day), first.retail_micro_per_kwh
-            findings += check_retail_vat(office.settings, day, retail)
+            findings += apply_answers(office, check_retail_vat(office.settings, day, retail))
         digest = compute_digest(revised)
         return Plan(revised, findings, digest, needs_key=not needs_approval(office))
 

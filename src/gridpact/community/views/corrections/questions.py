@@ -9,7 +9,7 @@ from gridpact.community.database.timeline import read_timeline
 from gridpact.community.database.versions import read_version
 from gridpact.community.facts.differences import find_differences
 from gridpact.community.facts.kinds import get_kind
-from gridpact.community.facts.timeline import get_timeline
+from gridpact.community.facts.timeline import get_timeline, list_undated_entries
 from gridpact.community.findings import Finding, Level
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.timeline import list_dates
@@ -69,12 +69,12 @@ def list_undated_changes(office: Office) -> list[UndatedChange]:
 def list_open_differences(office: Office) -> dict[str, list[Difference[Any]]]:
     """Return the differences of the question, by period.
 
-    There are none while a first day is missing, since that decides which periods differ. A folder
-    of an earlier release has none until its first change accepts those that it has.
+    Those that depend on a missing first day wait for it, since it decides which periods differ. A
+    folder of an earlier release has none until its first change accepts those that it has.
     """
-    if get_timeline(office).undated or not read_timeline(office.folder):
+    if not read_timeline(office.folder):
         return {}
-    return find_differences(get_mode(office).read_facts())
+    return find_differences(get_mode(office).read_facts(), list_undated_entries(office))
 
 
 def list_timeline_questions(office: Office) -> list[Question]:

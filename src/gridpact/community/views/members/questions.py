@@ -6,7 +6,7 @@ from datetime import date, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
-from gridpact.community.database.answers import read_answers
+from gridpact.community.database.answers import read_left_items
 from gridpact.community.database.doubtful_columns import read_doubtful_columns
 from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import list_ended_days
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 
 NAMED_MAX = 5
 """The number of members that a question names."""
+_LOW_PRICES = "low-prices"
+_OWN_IBAN = "own-iban"
 _PLANTS = "plant-sizes"
 _Row = tuple["Member", "Holding"]
 
@@ -69,6 +71,10 @@ def _ask_about_own_account(office: Office, members: Sequence[Member]) -> Iterato
     account = key_of(office.settings.sender.iban)
     if not (same := [item for item in members if account and key_of(item.party.iban) == account]):
         return
+    # The answer is stored without a member, so it must hold no names that an erasure would miss.
+    numbers = " ".join(sorted(member.party.id for member in same))
+    if set(numbers.split()) <= set(read_left_items(office.folder, _OWN_IBAN)):
+        return
     first_day = first_unbilled_day(office)
     if not (names := [m.name for m in same if any(h.last_day >= first_day for h in m.points)]):
         return
@@ -85,9 +91,7 @@ def _ask_about_own_account(office: Office, members: Sequence[Member]) -> Iterato
     if is_organiser:
         remedy = Message("Correct the IBAN, unless this member is the organiser.")
     finding = Finding("own_iban", Level.CONFIRM, join_messages(" ", text, remedy))
-    # The answer is stored without a member, so it must hold no names that an erasure would miss.
-    numbers = " ".join(sorted(member.party.id for member in same))
-    yield Question("own-iban", finding, numbers, changes_documents=not is_organiser)
+    yield Question(_OWN_IBAN, finding, numbers, changes_documents=not is_organiser)
 
 
 def _ask_about_tariffs(office: Office, rows: Sequence[_Row]) -> Iterator[Question]:
@@ -124,6 +128,11 @@ def _ask_about_losses(office: Office, rows: Sequence[_Row]) -> Iterator[Question
     }
     if not low:
         return
+    # The answer covers the widest gap, so that members who join or leave within it raise nothing.
+    lowest = min(paid for _, paid in low)
+    covered = list(map(int, read_left_items(office.folder, _LOW_PRICES)))
+    if covered and covered[0] <= lowest and highest <= covered[1]:
+        return
     payers = [
         Message("{payer} pays {price}", payer=payer, price=Decimal(cents_text(paid)))
         for payer, paid in sorted(low)
@@ -133,10 +142,8 @@ def _ask_about_losses(office: Office, rows: Sequence[_Row]) -> Iterator[Question
         payers=_name_some("; ", payers),
         price=Decimal(cents_text(highest)),
     )
-    # The answer covers the widest gap, so that a new member with the same prices asks nothing.
-    value = f"{min(paid for _, paid in low)} {highest}"
     finding = Finding("price_below_cost", Level.WARNING, text)
-    yield Question("low-prices", finding, value, changes_documents=False)
+    yield Question(_LOW_PRICES, finding, f"{lowest} {highest}", changes_documents=False)
 
 
 def ask_about_column(office: Office, column: ColumnQuestion) -> Question:
@@ -161,9 +168,9 @@ def ask_about_columns(office: Office) -> Iterator[Question]:
 
 def ask_about_plants(office: Office, people: Sequence[Person]) -> Iterator[Question]:
     """Yield one question for all producers whose plant size a market lacks."""
-    mode, answer = get_mode(office), read_answers(office.folder).get(_PLANTS)
+    mode = get_mode(office)
     # An answer covers its members for good, also after another one's size has been entered.
-    covered = set(answer.value.split()) if answer else set()
+    covered = set(read_left_items(office.folder, _PLANTS))
     if not (
         unknown := [item for item in mode.list_unknown_plants(people) if item.id not in covered]
     ):

@@ -7,6 +7,7 @@ from datetime import timedelta
 from hashlib import sha256
 from typing import TYPE_CHECKING
 
+from gridpact.community.database.answers import read_left_items
 from gridpact.community.findings import Finding, Level
 from gridpact.community.question_types import Question
 from gridpact.community.readings.inbox import INBOX, UNKNOWN
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
 
+_UNKNOWN_MESSAGES = "unknown-messages"
 _NAMES: dict[str, Message] = {
     Quantity.IMPORT: Message("Consumption"),
     Quantity.ALLOCATED: Message("Consumption from the community"),
@@ -38,6 +40,10 @@ def ask_about_totals(office: Office, people: Sequence[Person]) -> Iterator[Quest
         period = office.settings.period(item.total.end_day - timedelta(1))
         groups[period, item.total.member or ""].append(item)
     for (period, member), items in sorted(groups.items()):
+        name = f"totals:{member or 'community'}:{period}"
+        values = [(*item.total[:5], item.total.wh, item.readings_wh) for item in items]
+        if _are_left(office, name, values):
+            continue
         total, readings_wh = max(items, key=lambda item: abs(item.total.wh - item.readings_wh))
         # A whole id of 33 characters is too wide for the to-do list.
         point = f"…{total.subject[-11:]}" if total.subject[11:] else total.subject
@@ -63,9 +69,9 @@ def ask_about_totals(office: Office, people: Sequence[Person]) -> Iterator[Quest
             Message("The readings are billed. Ask the grid operator to correct the wrong values."),
         )
         yield Question(
-            f"totals:{member or 'community'}:{period}",
+            name,
             Finding("total_differs", Level.CONFIRM, text),
-            _hash_values((*item.total[:5], item.total.wh, item.readings_wh) for item in items),
+            _hash_each(values),
             member,
             first_day=min(item.total.first_day for item in items),
         )
@@ -73,7 +79,8 @@ def ask_about_totals(office: Office, people: Sequence[Person]) -> Iterator[Quest
 
 def ask_about_unknown_messages(office: Office) -> Iterator[Question]:
     """Yield a question while the inbox keeps files with messages of an unknown kind."""
-    if names := sorted(path.name for path in (office.folder / INBOX / UNKNOWN).glob("[!.]*")):
+    names = sorted(path.name for path in (office.folder / INBOX / UNKNOWN).glob("[!.]*"))
+    if names and not _are_left(office, _UNKNOWN_MESSAGES, names):
         text = Message(
             "{count} file in {folder} has a message that was not understood and is not billed: "
             "{file}. Ask the grid operator whether it has readings.",
@@ -84,7 +91,18 @@ def ask_about_unknown_messages(office: Office) -> Iterator[Question]:
             file=names[-1],
         )
         finding = Finding("unknown_message", Level.WARNING, text)
-        yield Question("unknown-messages", finding, _hash_values(names), changes_documents=False)
+        yield Question(_UNKNOWN_MESSAGES, finding, _hash_each(names), changes_documents=False)
+
+
+def _are_left(office: Office, question: str, values: Sequence[object]) -> bool:
+    """Return whether an answer covers all values, also if it had others that are gone since."""
+    covered = set(read_left_items(office.folder, question))
+    # Up to version 0.5.0, an answer had one hash for all values.
+    return _hash_values(values) in covered or covered.issuperset(_hash_each(values).split())
+
+
+def _hash_each(values: Iterable[object]) -> str:
+    return " ".join(sorted(_hash_values([value]) for value in values))
 
 
 def _hash_values(values: Iterable[object]) -> str:

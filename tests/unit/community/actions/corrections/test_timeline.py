@@ -7,7 +7,8 @@ from shutil import copytree
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN, day_file, new_office, take
 from tests.support.ended_days import end_period
-from tests.support.tariff_settings import edit_settings
+from tests.support.tariff_settings import edit_settings, time_table
+from tests.unit.apps.web.office_client import clicking
 from tests.unit.community.actions.corrections.test_past_periods import (
     Books,
     february,  # noqa: F401
@@ -216,6 +217,124 @@ def test_a_large_correction_is_asked_without_its_amount(books, monkeypatch, limi
     monkeypatch.setattr("gridpact.community.views.corrections.questions._MEMBER_DAYS_MAX", limit)
     [question] = list_timeline_questions(edit_settings(books.office, shared="{2026-01-01 = 17}"))
     assert ("amount" in question.finding.values) == has_amount
+
+
+def list_facts(books):
+    return {item.fact for items in list_open_differences(books.office).values() for item in items}
+
+
+def edit_table(books, old, new, **values):
+    path = books.folder.parent / "table.csv"
+    path.write_text(write_table(**values).replace(old, new), "utf-8")
+    books.apply(ImportMembers(path))
+
+
+def add_column(books, name, value):
+    """Import the table with another column, which has a value in Ada's rows."""
+    header, *rows = write_table().splitlines()
+    lines = [f"{header};{name}", *(f"{row};{value if ADA in row else ''}" for row in rows)]
+    (path := books.folder.parent / "table.csv").write_text("\n".join(lines), "utf-8")
+    books.apply(ImportMembers(path))
+
+
+@pytest.mark.parametrize("key", CHANGES)
+def test_an_undated_value_hides_only_the_differences_of_its_own_fact(books, key):
+    import_table(books, status="private, standard from 2026-11-01")
+    vat = '{2026-01-01 = "small_business", 2026-11-01 = "standard"}'
+    dated = {"shared": "{2026-01-01 = 17}", "fee_per_month": "{2026-01-01 = 3}", "vat": vat}
+    edit_settings(books.office, **dated)
+    facts = {"prices", "fees", "vat", "vat:m3"}
+    assert list_facts(books) == facts
+    books.apply(AddManualRow("m1", 1, "Any change accepts the dated values"))
+    if key == "vat:m3":
+        import_table(books, status="small_business")
+    else:
+        change(books, key)
+    assert list_ids(books) == [f"first-day:{key}", "correction"]
+    own = "fees" if key.endswith("month") else key.partition(".")[0]
+    assert list_facts(books) == facts - {own}
+    books.apply(BILL)
+    assert list_ids(books) == [f"first-day:{key}"]
+
+
+@pytest.mark.parametrize(("column", "value"), [("Teilnahmefaktor", "50%"), ("Preis ct/kWh", "20")])
+def test_an_overwritten_term_of_a_member_leaves_a_price_in_question(books, column, value):
+    edit_settings(books.office, shared="{2026-01-01 = 17}")
+    add_column(books, column, value)
+    assert (len(list_ids(books)), list_facts(books)) == (2, {"prices"})
+    with clicking(books.folder) as client:
+        page = client.get("/office/corrections").text
+    assert 'id="first-days"' in page
+    assert 'id="answer"' in page
+
+
+def test_both_sides_of_a_handover_wait_for_the_first_day_of_a_price(books):
+    end_period(books.folder, NOVEMBER)
+    header, ada, *rows = write_table().splitlines()
+    first, second = ada.replace(str(DAYS[1]), str(DAYS[0])), ada.replace(str(DAYS[0]), str(DAYS[1]))
+    path = books.folder.parent / "table.csv"
+    for price, facts in (("", {"member:m1", "member:m4"}), ("20", set())):
+        others = (f"{row};" for row in (second.replace("Ada", "Cy"), *rows))
+        lines = f"{header};Preis ct/kWh", f"{first};{price}", *others
+        path.write_text("\n".join(lines), "utf-8")
+        books.apply(ImportMembers(path))
+        assert list_facts(books) == facts
+    assert list_ids(books) == ["first-day:members.price"]
+
+
+@pytest.mark.parametrize(("status", "facts"), [("standard", {"vat:m3"}), ("private", set())])
+def test_a_sellers_vat_waits_for_the_buyers_status_only_if_that_decides_the_rate(
+    books, status, facts
+):
+    import_table(books, status="private, flat_rate_farmer from 2026-11-01")
+    edit_settings(books.office, vat=f'"{status}"')
+    assert list_facts(books) == facts
+
+
+def test_fees_for_a_group_wait_for_the_first_day_of_a_members_group(books):
+    fee = '[fees.club]\ntext = "Club"\nper = "member-month"\ngroup = "club"\n'
+    fee += "amount = {2026-01-01 = 2}"
+    edit_settings(books.office, fee, shared="{2026-01-01 = 17}")
+    books.apply(AddManualRow("m1", 1, "Any change accepts the dated values"))
+    add_column(books, "Beitragsgruppe", "club")
+    assert (list_ids(books)[0], list_facts(books)) == ("first-day:group:m1", {"prices"})
+
+
+def test_a_time_window_without_a_first_day_hides_no_earlier_period(books):
+    edit_settings(books.office, time_table(shared="2026-11-01 = 8"), shared="{2026-01-01 = 17}")
+    books.apply(AddManualRow("m1", 1, "Any change accepts the dated values"))
+    path = books.folder / SETTINGS
+    path.write_text(path.read_text("utf-8").replace("delivered = 6", "delivered = 5"), "utf-8")
+    assert list(list_open_differences(books.office)) == [OCTOBER]
+
+
+def test_left_differences_stay_left_through_later_work(books):
+    import_table(books, status="private, standard from 2026-11-01")
+    vat = '{2026-01-01 = "small_business", 2026-11-01 = "standard"}'
+    dated = dict.fromkeys(("shared", "social", "fee_per_month"), "{2026-01-01 = 13}")
+    edit_settings(books.office, vat=vat, **dated)
+    books.apply(LEAVE)
+    fee = '[fees.late]\ntext = "Late"\nper = "once"\namount = {2026-11-01 = 15}'
+    for step in (
+        lambda: edit_settings(books.office, fee),
+        lambda: close_december(books),
+        lambda: books.apply(CancelDocument("2027-0004")),
+        lambda: books.close(NOVEMBER),
+        lambda: import_table(books, status="private, standard from 2026-11-01"),
+        lambda: end_period(books.folder, DECEMBER),
+    ):
+        step()
+        assert list_facts(books) == set()
+
+
+def test_a_left_tariff_stays_left_if_its_member_has_it_on_fewer_days(books):
+    edit_table(books, f"social;;{DAYS[0]}", "social;;2026-10-30")
+    edit_settings(books.office, social="{2026-01-01 = 5}")
+    books.apply(LEAVE)
+    import_table(books)
+    assert list_facts(books) == set()
+    import_table(books)
+    assert close_december(books)[BENS] == 40
 
 
 def test_a_left_period_is_asked_again_only_for_other_values(books):

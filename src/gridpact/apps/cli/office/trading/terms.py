@@ -56,6 +56,7 @@ def terms(
     from gridpact.community.office import SETTINGS
     from gridpact.community.trading.retail_vat import check_retail_vat
     from gridpact.community.trading.terms import warn_of_low_prices
+    from gridpact.community.views.questions import apply_answers
     from gridpact.node.duty_key import has_duties
 
     if first_day is not None and not changes:
@@ -74,7 +75,8 @@ def terms(
         typer.echo("until it is enacted, the terms remain:")
     _print_terms(office.terms.terms)
     reported = {finding.code for finding in runner.findings} if runner else set()
-    vat_findings = [item for item in check_retail_vat(office.settings) if item.code not in reported]
+    unanswered = apply_answers(office, check_retail_vat(office.settings))
+    vat_findings = [item for item in unanswered if item.code not in reported]
     for finding in vat_findings:
         typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     current_s = office.terms.at(office.now_s()).start_s

@@ -15,6 +15,7 @@ from gridpact.community.banking.sepa_rules import MANDATE_LIFETIME
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.payments.other_items import read_opening_balances
 from gridpact.community.views.members.questions import ask_about_terms
+from gridpact.community.views.questions import select_open
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import DayRange, Message, join_names
 from gridpact.energy.tables.calendar import days_between
@@ -95,8 +96,9 @@ def _check_mandates(snapshot: Snapshot, day: date) -> Step:
 
 
 def _check_prices(snapshot: Snapshot) -> Step:
+    office = snapshot.office
     members = [person.member for person in snapshot.members]
-    question = next(ask_about_terms(snapshot.office, members), None)
+    question = next(iter(select_open(office, ask_about_terms(office, members))), None)
     detail = Message("Enter the other program's tariffs and fees, so that the totals can agree.")
     if question:
         detail = question.finding.message

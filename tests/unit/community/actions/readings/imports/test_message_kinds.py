@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import zipfile
 from datetime import UTC, date, datetime, timedelta
+from hashlib import sha256
 
 import pytest
 from tests.support.community_folder import KEY, TODAY, new_office, unlock
@@ -42,6 +43,8 @@ from gridpact.community.actions.execution import perform, require_no_warnings
 from gridpact.community.actions.members.erasure import forget
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.requests import Request
+from gridpact.community.database.answers import LEAVE, Answer, insert_answers
+from gridpact.community.database.connection import write_database
 from gridpact.community.database.operator_totals import read_operator_totals
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.directory import read_people
@@ -49,6 +52,7 @@ from gridpact.community.office import Office
 from gridpact.community.readings.cancellations import describe_cancelled
 from gridpact.community.readings.copies import list_remaining
 from gridpact.community.readings.deliveries import archive_cancellation
+from gridpact.community.readings.inbox import INBOX, UNKNOWN
 from gridpact.community.readings.message_log import log_cancellations
 from gridpact.community.views.members.export import export_member
 from gridpact.community.views.questions import list_questions
@@ -165,6 +169,40 @@ def test_each_of_the_six_swiss_sums_is_checked_unless_it_is_another_communitys(f
     list_held(folder, *wrong)
     assert [item.finding.values["count"] for item in ask(folder)] == [6]
     assert Office.open(folder).settings.name not in str(ask(folder)[0].finding)
+
+
+def leave(folder):
+    (question,) = ask(folder)
+    perform(LeaveAsItIs(question.id), open_session(folder, TODAY), Request("python", "test"))
+
+
+def test_an_answer_covers_the_totals_that_remain_after_one_is_corrected(folder):
+    second = invent_day(ADA, DAYS[1])
+
+    def write_second_total(wh, created):
+        quantity = mscons_quantity("1.9.0", wh, min(second), max(second) + STEP)
+        return mscons_message(13019, ADA, created, quantity)
+
+    totals = write_total(DAY_WH + 2000), write_second_total(900_000, CREATED)
+    list_held(folder, mscons(ADA, VALUES | second, CREATED), *totals)
+    assert ask(folder)[0].finding.values["count"] == 2
+    leave(folder)
+    list_held(folder, write_second_total(sum(second.values()), CREATED + STEP))
+    assert ask(folder) == []
+
+
+def test_an_answer_covers_the_unknown_messages_that_remain(folder):
+    (unknown := folder / INBOX / UNKNOWN).mkdir(parents=True, exist_ok=True)
+    for name in "ab":
+        (unknown / name).write_bytes(MASTER_DATA)
+    released = sha256(b"ab").hexdigest()[:32]
+    with write_database(folder) as db:
+        insert_answers(db, [Answer("unknown-messages", "", released, LEAVE, "0.5.0", TODAY)])
+    assert ask(folder) == []
+    (unknown / "c").write_bytes(MASTER_DATA)
+    leave(folder)
+    (unknown / "a").unlink()
+    assert ask(folder) == []
 
 
 def test_a_contradiction_lasts_until_it_is_answered_corrected_or_withdrawn(folder, tmp_path):
