@@ -74,7 +74,10 @@ def test_a_seller_is_not_paid_the_money_that_is_on_its_way_back_to_a_buyer(marke
 
 def test_money_from_a_seller_that_was_paid_nothing_waits_for_a_confirmation(market):
     pay_cash(market, BEN_TO_SOL, 100, PAID)
-    book_entries(market, "2026-12-20", [(1, SOL, SUN_IBAN)], today=LATER)
+    path, key = market.folder.parent / "bank.csv", unlock(market.folder / KEY)
+    path.write_text(f"Datum;Betrag;Verwendungszweck;IBAN\n20.12.2026;0,01;{SOL};{SUN_IBAN}")
+    (question,) = book(market, [path], key, LATER).unmatched
+    book(market, [], key, LATER, paid={question.entry.label: SOL})
     assert (unconfirmed_refunds(market), plan_sols_payouts(market)) == ({SOL: 101}, [])
 
 
