@@ -202,6 +202,58 @@ def add_members(office: KeyboardUser, folder: Path) -> None:
     office.press("Back to the setup", "The community has 3 members")
 
 
+def clean_temporary_folders(server: Machine) -> None:
+    """Run Debian's own cleaning, as if nothing in /tmp and /var/tmp had been used for a month."""
+    private = "$(find /tmp /var/tmp -path '*/systemd-private-*gridpact*/tmp')"
+    find_unused = "find /tmp /var/tmp -name unused"
+    assert server.run(f"for folder in {private}; do mkdir $folder/unused; done; {find_unused}")
+    server.run(
+        "sed -E 's/ [0-9]+d$/ 0/' /usr/lib/tmpfiles.d/tmp.conf >/etc/tmpfiles.d/tmp.conf\n"
+        "systemctl start systemd-tmpfiles-clean"
+    )
+    assert not server.run(find_unused)
+
+
+@pytest.mark.parametrize("debian", ["13"], indirect=True, ids=["debian13"])
+def test_the_office_bills_after_the_temporary_folders_were_cleaned(
+    installed: list[Path], boot: Boot, office: KeyboardUser, tmp_path: Path
+) -> None:
+    server = boot("server", installed)
+    server.run("install -d -m 1777 /media/backup/sonnfeld")
+    output = server.run("gridpact server add sonnfeld --url https://sonnfeld.test")
+    (link,) = re.findall(r"https://sonnfeld\.test/\S+", output)
+    wait_for_site(server, "sonnfeld")
+    walkthrough.create_community(office, link, Path("/media/backup/sonnfeld"))
+    add_members(office, tmp_path)
+    walkthrough.finish_setup_with_readings(office, tmp_path)
+    walkthrough.bill_may(office)
+    show_process = "systemctl show --property MainPID gridpact@sonnfeld"
+    process = server.run(show_process)
+
+    clean_temporary_folders(server)
+    walkthrough.import_statement(office, tmp_path)
+    office.navigate("Readings", "Files of the grid operator")
+    june = walkthrough.write_readings(tmp_path / "june.csv", walkthrough.JUNE, days=30)
+    walkthrough.preview_readings(office, june)
+    clean_temporary_folders(server)  # An upload that awaits its confirmation stays, on disk.
+    find_upload = "find /tmp /var/tmp -name june.csv"
+    assert server.run(find_upload).startswith("/var/")
+    office.press("Import readings", "Readings imported")
+    office.navigate("Billing", "Ready to bill")
+    office.press("Preview invoices", "Drafts")
+    office.press("Issue 3 documents", "3 documents issued")
+    assert "240.0 €42.00" in office.read_row("Ada Moser")
+    assert server.run(show_process) == process
+    assert server.list_communities()["sonnfeld"]["health"] == "ok"
+
+    office.navigate("Readings", "Files of the grid operator")
+    walkthrough.preview_readings(office, june)
+    assert server.run(find_upload)
+    server.run("systemctl kill --signal KILL gridpact@sonnfeld")
+    wait_for_site(server, "sonnfeld")
+    assert not server.run(find_upload)
+
+
 def place_released_folder(server: Machine, name: str, recording: str, port: int) -> str:
     """Lay a community out as the manual of 0.3.2 describes, and return its folder."""
     user, home = f"gridpact-{name}", f"/var/lib/gridpact-{name}"
