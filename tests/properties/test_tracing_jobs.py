@@ -22,17 +22,17 @@ from hypothesis import strategies as st
 from tests.support.ledger_harness import LENGTH_S, OPERATOR, UNIT, Signed, engine_of, verify_once
 from tests.support.searches import search, sized
 from tests.support.trace_harness import DSO, PROVIDERS, STATIONS, TraceBench
-from tests.unit.ledger.rules.test_tracing_jobs import assert_as_the_machine
+from tests.unit.ledger.carbon.test_tracing_jobs import assert_as_the_machine
 
 from gridpact.core.codec import Wire, decode, sha256
 from gridpact.core.model import AccountMode, Phase, Role, Verdict
 from gridpact.core.model.trace_jobs import TraceJob, TraceMode, TraceNeed, TraceState
 from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.carbon import tracing_jobs, tracing_steps
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
 from gridpact.ledger.kernel.envelope import Envelope, Transaction
-from gridpact.ledger.rules import tracing_jobs, tracing_steps
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.ledger.settlement.arbitration import CENTRE, GRID

@@ -23,7 +23,7 @@ from tests.support.ledger_harness import (
 
 from gridpact.core.codec import Wire
 from gridpact.core.model import CarbonRules, MemberCarbon, Phase, SlotCarbon
-from gridpact.ledger.rules.tracing_accuracy import CarbonTotals, ReportCarbon
+from gridpact.ledger.carbon.tracing_accuracy import CarbonTotals, ReportCarbon
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,

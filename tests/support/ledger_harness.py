@@ -53,12 +53,12 @@ from gridpact.ledger.app.application import (
 from gridpact.ledger.app.conservation import balance_violations, energy_residual_wh
 from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION
+from gridpact.ledger.carbon.balance import carbon_residuals
 from gridpact.ledger.kernel import Account, Entry, account_key, system_key
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, EngineState, Proposal
 from gridpact.ledger.kernel.envelope import Transaction, sealed_payload, sign_envelope
 from gridpact.ledger.kernel.statemap import StateMap
 from gridpact.ledger.orderbook.rules import book_market, book_rules
-from gridpact.ledger.rules.carbon_balance import carbon_residuals
 from gridpact.ledger.rules.device_limits import UNIT_LIMITS_SINCE, SetUnitLimits, UnitLimits
 from gridpact.ledger.rules.genesis import (
     DEFAULT_LIMITS,

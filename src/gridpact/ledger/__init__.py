@@ -4,6 +4,7 @@ The folders form layers. Each imports only from those that are listed before it:
 
 - The foundation of every market: `kernel`, `settlement`, `rules`, `orderbook`.
 - A real community's records: `days`, `policy`.
+- The papers' subjects, which simulations and real markets share: `carbon`.
 - Features with their own transactions and state entries: `grid`, `supply`, `limits`, `goods`,
   `certificates`, `allowances`, `anchoring`.
 - Procedures that span several features: `oversight`, `governance`, `accounts`, `billing`,

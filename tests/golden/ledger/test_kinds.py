@@ -132,6 +132,12 @@ from gridpact.ledger.anchoring.types import Anchor, SlaveChain
 from gridpact.ledger.app import genesis3
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
+from gridpact.ledger.carbon.tracing_accuracy import (
+    CarbonChecks,
+    CarbonTotals,
+    CheckedSlot,
+    ReportCarbon,
+)
 from gridpact.ledger.goods.types import GoodsOrder, GoodsOrders, GoodsTrades
 from gridpact.ledger.kernel import Account, Secret
 from gridpact.ledger.kernel.blocks import (
@@ -178,12 +184,6 @@ from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredI
 from gridpact.ledger.rules.terms import TermsHistory
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.timetable import Lapse, Schedule, TradingDay
-from gridpact.ledger.rules.tracing_accuracy import (
-    CarbonChecks,
-    CarbonTotals,
-    CheckedSlot,
-    ReportCarbon,
-)
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,

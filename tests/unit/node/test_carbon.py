@@ -44,9 +44,9 @@ from gridpact.core.codec import decode, encode, sha256
 from gridpact.core.errors import InputError
 from gridpact.core.model import CarbonLine, CarbonStatement, CarbonStore, Phase, SlotCarbon
 from gridpact.ledger.app.proof_values import Statement, open_claim
+from gridpact.ledger.carbon import allocation as carbon_allocation
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.proofs import ProofError, ProofFile, check_proof
-from gridpact.ledger.rules import carbon_allocation
 from gridpact.node import (
     LedgerStore,
     SimulatedKeys,

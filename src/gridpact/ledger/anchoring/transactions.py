@@ -28,10 +28,10 @@ from gridpact.ledger.anchoring.types import (
     ReturnDeposit,
     SlaveChain,
 )
+from gridpact.ledger.carbon.tracing_steps import cycle_of
 from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, system_key
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, KindRule
 from gridpact.ledger.rules.keys import CLOCK, Leaf, of_kind
-from gridpact.ledger.rules.tracing_steps import cycle_of
 from gridpact.ledger.rules.transactions import Kind
 
 

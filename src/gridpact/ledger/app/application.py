@@ -26,6 +26,7 @@ from gridpact.ledger.anchoring.communities import is_parent_chain
 from gridpact.ledger.app.decoder import read_envelope, verify_payload_hash
 from gridpact.ledger.app.executor import Candidate, Executor, SignatureCheck
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.carbon.tracing_accuracy import CarbonChecks, accuracy_key, compute_accuracy
 from gridpact.ledger.governance.support import check_support
 from gridpact.ledger.governance.types import PROPOSALS, Propose
 from gridpact.ledger.kernel import (
@@ -60,7 +61,6 @@ from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, Votin
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.timetable import find_plan, schedule_key
-from gridpact.ledger.rules.tracing_accuracy import CarbonChecks, accuracy_key, compute_accuracy
 from gridpact.ledger.rules.transactions import MovePhase, RaiseRules
 from gridpact.ledger.rules.witness import WITNESS, Witness, list_first_witnesses
 from gridpact.ledger.succession.types import IMPORT, PendingImport

@@ -14,10 +14,10 @@ from gridpact.ledger.app.conservation import (
 )
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.carbon.balance import CarbonBalance, carbon_residuals
 from gridpact.ledger.certificates.balance import beyond_capacity, certificate_residuals, days_of
 from gridpact.ledger.days.balance import find_billing_violations
 from gridpact.ledger.kernel import Account, Draft, Entry, State
-from gridpact.ledger.rules.carbon_balance import CarbonBalance, carbon_residuals
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.succession.types import IMPORT
 

@@ -19,6 +19,7 @@ from gridpact.ledger.anchoring.transactions import ANCHORING_KINDS, ANCHORING_LE
 from gridpact.ledger.app.day_kinds import DAY_KINDS, DAY_LEAVES
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.archive.handlers import ARCHIVE_KINDS, ARCHIVE_LEAVES
+from gridpact.ledger.carbon import allocation, tracing_accuracy, tracing_jobs
 from gridpact.ledger.certificates.handlers import CERTIFICATE_KINDS
 from gridpact.ledger.certificates.keys import LEAVES as CERTIFICATE_LEAVES
 from gridpact.ledger.certificates.measurements import keep_final_slots
@@ -37,7 +38,6 @@ from gridpact.ledger.oversight.contract_prices import OVERSEEN_SUPPLY_KINDS
 from gridpact.ledger.oversight.transactions import OVERSIGHT_KINDS, OVERSIGHT_LEAVES
 from gridpact.ledger.rules import (
     cancellation,
-    carbon_allocation,
     device_limits,
     meters,
     participation,
@@ -47,8 +47,6 @@ from gridpact.ledger.rules import (
     standing_instructions,
     tariffs,
     terms_changes,
-    tracing_accuracy,
-    tracing_jobs,
     upgrades,
     voting,
 )
@@ -196,14 +194,14 @@ CORE_KINDS: dict[int, KindRule] = {
     Kind.READING: KindRule(Role.METER | Role.METERING_OPERATOR, readings.report_reading),
     Kind.MEMBER_CARBON: KindRule(
         Role.OPERATOR | Role.GRID_COMPANY,
-        carbon_allocation.allot_member_carbon,
-        effect=carbon_allocation.apply_member_carbon,
+        allocation.allot_member_carbon,
+        effect=allocation.apply_member_carbon,
         rank=20,
     ),
     Kind.SLOT_CARBON: KindRule(
         Role.OPERATOR | Role.GRID_COMPANY,
-        carbon_allocation.allot_slot_carbon,
-        effect=carbon_allocation.apply_slot_carbon,
+        allocation.allot_slot_carbon,
+        effect=allocation.apply_slot_carbon,
         rank=30,
     ),
     Kind.CARBON_REPORT: KindRule(

@@ -15,6 +15,7 @@ from gridpact.core.model import (
     SlotTariff,
     Verdict,
 )
+from gridpact.ledger.carbon.tracing_steps import move_jobs
 from gridpact.ledger.execution.deferred import apply_claims
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
@@ -25,7 +26,6 @@ from gridpact.ledger.rules.schedule import follow_timetable
 from gridpact.ledger.rules.scoring import note_deliveries, score_rounds
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE, all_have_reported
 from gridpact.ledger.rules.timetable import schedule_key
-from gridpact.ledger.rules.tracing_steps import move_jobs
 from gridpact.ledger.rules.transactions import Barrier, Endorsement, MovePhase
 from gridpact.ledger.rules.voting import end_round
 

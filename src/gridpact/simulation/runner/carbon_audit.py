@@ -18,9 +18,9 @@ from gridpact.core.model import MemberCarbon, SlotCarbon, Verdict
 from gridpact.core.model.slots import SlotRow
 from gridpact.energy.carbon import TracingError
 from gridpact.energy.tables.calendar import parse_zone, row_of_days
+from gridpact.ledger.carbon.tracing_accuracy import compute_tolerance_ug
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.rules.keys import slot_carbon_key
-from gridpact.ledger.rules.tracing_accuracy import compute_tolerance_ug
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,

@@ -11,8 +11,8 @@ import msgspec
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import NetworkPolicy, Party, Scenario
+from gridpact.ledger.carbon.tracing_accuracy import CarbonChecks, accuracy_key, compute_accuracy
 from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.tracing_accuracy import CarbonChecks, accuracy_key, compute_accuracy
 from gridpact.node.runtime.ports import unix_address
 from gridpact.operations.carbon_tracing import Connections
 from gridpact.simulation.runner.grid_operator import list_connections

@@ -20,8 +20,8 @@ from gridpact.core.errors import GridpactError
 from gridpact.core.model import CarbonRules
 from gridpact.energy.carbon import TracingError
 from gridpact.energy.grid import GridModel, load_network
+from gridpact.ledger.carbon.tracing_accuracy import ReportCarbon, summarize_carbon
 from gridpact.ledger.rules.keys import CLOCK
-from gridpact.ledger.rules.tracing_accuracy import ReportCarbon, summarize_carbon
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,

@@ -14,7 +14,7 @@ from gridpact.consensus.pbft.replica import PbftReplica
 from gridpact.core.errors import invariant
 from gridpact.lab.simulator.trial import Trial
 from gridpact.lab.studies.protocols.steady_state import LIMIT_US, STEP_US, plan_for
-from gridpact.ledger.rules.tracing_accuracy import CarbonChecks, CheckedSlot, compute_accuracy
+from gridpact.ledger.carbon.tracing_accuracy import CarbonChecks, CheckedSlot, compute_accuracy
 
 VALIDATORS = 5
 """Number of validators: four committee members and one in reserve."""

@@ -42,7 +42,7 @@ from gridpact.core.model import (
     Phase,
     Verdict,
 )
-from gridpact.ledger.rules.carbon_balance import carbon_residuals
+from gridpact.ledger.carbon.balance import carbon_residuals
 from gridpact.ledger.rules.keys import closure_key, position_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 

@@ -11,9 +11,8 @@ from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, VALIDATORS, Ben
 from tests.support.timetables import TERMS
 
 from gridpact.core.model import Verdict
-from gridpact.ledger.rules import tracing_accuracy
-from gridpact.ledger.rules.terms import TermsHistory, terms_key
-from gridpact.ledger.rules.tracing_accuracy import (
+from gridpact.ledger.carbon import tracing_accuracy
+from gridpact.ledger.carbon.tracing_accuracy import (
     CarbonChecks,
     CheckedSlot,
     ReportCarbon,
@@ -21,6 +20,7 @@ from gridpact.ledger.rules.tracing_accuracy import (
     compute_accuracy,
     summarize_carbon,
 )
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.ledger.rules.transactions import Kind
 
 

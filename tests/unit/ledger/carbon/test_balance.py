@@ -28,9 +28,9 @@ from gridpact.core.model import (
     Phase,
     SlotCarbon,
 )
+from gridpact.ledger.carbon import allocation as carbon_allocation
+from gridpact.ledger.carbon.balance import SUMMED, CarbonBalance, carbon_residuals
 from gridpact.ledger.kernel import Draft
-from gridpact.ledger.rules import carbon_allocation
-from gridpact.ledger.rules.carbon_balance import SUMMED, CarbonBalance, carbon_residuals
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import carbon_key, carbon_store_key, slot_carbon_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind

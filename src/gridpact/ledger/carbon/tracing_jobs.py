@@ -23,16 +23,16 @@ from gridpact.core.model.trace_jobs import (
     TraceState,
     TraceTerms,
 )
-from gridpact.ledger.kernel import Account, Draft, Leg, account_key
-from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Rules, slots_of_range
-from gridpact.ledger.rules.keys import CLOCK, open_job_key, party_key
-from gridpact.ledger.rules.tracing_steps import (
+from gridpact.ledger.carbon.tracing_steps import (
     cycle_of,
     escrow_nano,
     replay_arbitration,
     standings_of,
 )
+from gridpact.ledger.kernel import Account, Draft, Leg, account_key
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import Call, Rules, slots_of_range
+from gridpact.ledger.rules.keys import CLOCK, open_job_key, party_key
 from gridpact.ledger.rules.transactions import (
     JudgeResults,
     PublishRates,

@@ -58,8 +58,8 @@ from gridpact.core.model import (
     Verdict,
 )
 from gridpact.ledger.app.proof_values import open_claim
+from gridpact.ledger.carbon.balance import carbon_residuals
 from gridpact.ledger.kernel.proofs import ProofError, ProvedDocument, StateClaim
-from gridpact.ledger.rules.carbon_balance import carbon_residuals
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.node import SimulatedKeys
 

@@ -1,0 +1,1 @@
+"""Carbon on the ledger: its allocation to members, its balance, and outsourced tracing [SUN23]."""
