@@ -548,6 +548,12 @@ class Verdict(IntEnum):
     NOTHING_DUE = 370
     """The market has no scheme of allowances, or its cycle's next step is not due yet."""
 
+    # 390 and 391: fuels and signed intensities.
+    FUEL_WRONG = 390
+    """A fuel's first day is no date, or a plant without a fuel has an emission factor."""
+    CARBON_DAY_CLOSED = 391
+    """The day, or a later one, is final or has its carbon, so its factors can no longer change."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

@@ -19,7 +19,8 @@ from gridpact.ledger.anchoring.transactions import ANCHORING_KINDS, ANCHORING_LE
 from gridpact.ledger.app.day_kinds import DAY_KINDS, DAY_LEAVES
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.archive.handlers import ARCHIVE_KINDS, ARCHIVE_LEAVES
-from gridpact.ledger.carbon import allocation, tracing_accuracy, tracing_jobs
+from gridpact.ledger.carbon import allocation, fuels, intensities, tracing_accuracy, tracing_jobs
+from gridpact.ledger.carbon.days import CARBON_DAY_LEAF
 from gridpact.ledger.certificates.handlers import CERTIFICATE_KINDS
 from gridpact.ledger.certificates.keys import LEAVES as CERTIFICATE_LEAVES
 from gridpact.ledger.certificates.measurements import keep_final_slots
@@ -204,6 +205,20 @@ CORE_KINDS: dict[int, KindRule] = {
         effect=allocation.apply_slot_carbon,
         rank=30,
     ),
+    Kind.FUEL: KindRule(
+        Role.OPERATOR,
+        fuels.set_fuel,
+        effect=fuels.apply_fuel,
+        rank=65,  # after registrations, and after allocations that were computed without it
+        since=fuels.FUELS_SINCE,
+    ),
+    Kind.INTENSITIES: KindRule(
+        Role.OPERATOR,
+        intensities.set_intensities,
+        effect=intensities.apply_intensities,
+        rank=66,
+        since=fuels.FUELS_SINCE,
+    ),
     Kind.CARBON_REPORT: KindRule(
         Role.VALIDATOR,
         tracing_accuracy.report_carbon,
@@ -256,6 +271,7 @@ REGISTER_LEAVES = (
     meters.LEAVES,
     (device_limits.UNIT_LIMITS_LEAF, device_limits.RATING_LEAF),
     (tracing_accuracy.ACCURACY_LEAF,),
+    (fuels.FUEL_LEAF, intensities.INTENSITIES_LEAF, CARBON_DAY_LEAF),
     money.LEAVES,
     paths.LEAVES,
     (standing_instructions.INSTRUCTIONS_LEAF,),

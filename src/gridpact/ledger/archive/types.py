@@ -7,7 +7,7 @@ from gridpact.ledger.days.types import GRID_PRICES, Day
 
 PERIOD_NAMESPACES = ("bill", "issued")
 """Archived namespaces with keys `<namespace>/<owner>/<period>`."""
-DAY_NAMESPACES = ("day", "timed-prices", GRID_PRICES)
+DAY_NAMESPACES = ("day", "timed-prices", GRID_PRICES, "intensities", "carbon-day")
 """Archived namespaces with keys `<namespace>/<market>/<day>`."""
 TRADING_DAY_NAMESPACES = ("bill", "credit", "carbon", "measured", "certificates", "use", "zone-day")
 """Archived namespaces with keys `<namespace>/<owner or zone>/<day>`."""

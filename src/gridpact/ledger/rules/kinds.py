@@ -149,3 +149,5 @@ class Kind(IntEnum):
     CONFIRM_MOVE = 287
     CANCEL_MOVE = 288
     RENAME_POINTS = 289
+    FUEL = 300
+    INTENSITIES = 301

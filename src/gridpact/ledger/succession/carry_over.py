@@ -50,7 +50,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("allowance-plan", "allowance-scheme", "allowance-cycle", "allowance-statement"),
     *("allowances", "allowance-corrections"),
     *("goods-orders", "goods-books", "goods-trades", "goods-turnover", "goods-day"),
-    *("composite", "backing"),
+    *("composite", "backing", "fuel", "intensities", "carbon-day"),
     *("grid-rules", "grid-limits", "grid-check"),
 }
 """Namespaces that mean the same in every market."""

@@ -1,0 +1,32 @@
+"""The emission factors that hold on a day: the grid's, the imports' and each member's."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from gridpact.ledger.carbon.fuels import get_fuel
+from gridpact.ledger.carbon.intensities import get_intensities
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.terms import StateReader
+
+
+def get_grid_mg_per_kwh(state: StateReader, market: Market, day: str) -> int:
+    """Return the grid's emission factor on a day; 0 if the market does not account for carbon."""
+    return 0 if market.carbon is None else market.carbon.supplier_mg_per_kwh
+
+
+def list_import_mg_per_kwh(
+    state: StateReader, market: Market, day: str, starts: Iterable[int]
+) -> list[int]:
+    """Return the imports' intensity in slots of a day: the signed one, or the grid's factor."""
+    grid_mg_per_kwh = get_grid_mg_per_kwh(state, market, day)
+    series = get_intensities(state, market.market, day)
+    signed = (series.get_mg_per_kwh(start_s) if series else None for start_s in starts)
+    return [grid_mg_per_kwh if value is None else value for value in signed]
+
+
+def get_generation_mg_per_kwh(state: StateReader, market: Market, member: str, day: str) -> int:
+    """Return the emission factor of a member's output on a day: its fuel's, or the market's."""
+    if (fuel := get_fuel(state, member, day)) is not None:
+        return fuel.mg_per_kwh
+    return 0 if market.carbon is None else market.carbon.generation_mg_per_kwh
