@@ -15,6 +15,12 @@ from gridpact.core.codec import Hash, Int64, Natural, Quantity, Wire
 
 Micrograms = Annotated[int, Meta(ge=0, le=2**62)]
 """A carbon mass in micrograms, up to 4.6 million tonnes; a sum beyond 64 bits is rejected."""
+FUEL_MG_PER_KWH = {"gas": 610_000, "oil": 810_000}
+"""Default emission factors of a member's plant, by fuel.
+
+They are the factors of natural gas and diesel oil in [IPCC06], volume 2, table 2.2, at an assumed
+electrical efficiency of 33 %, rounded to 10 g. None of the carbon is assigned to the plant's heat.
+"""
 
 
 class CarbonRules(Wire, frozen=True):
