@@ -23,6 +23,7 @@ from gridpact.core.model import (
     SlotState,
 )
 from gridpact.core.units import split_by_largest_remainder
+from gridpact.ledger.carbon.factors import get_generation_mg_per_kwh, list_import_mg_per_kwh
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
@@ -64,10 +65,10 @@ class _Readings(NamedTuple):
     members: list[str]
     energies: list[list[MemberCarbon]]
     """Energies without carbon, by slot and member."""
-
-    @property
-    def rules(self) -> CarbonRules:
-        return cast("CarbonRules", self.plan.market.carbon)
+    imports_mg_per_kwh: list[int]
+    """Intensity of the imports, by slot."""
+    generation_mg_per_kwh: list[int]
+    """Emission factor of the plants, by member."""
 
     def build_requests(
         self, allocations: Sequence[SlotAllocation], connections: bytes, due_s: int
@@ -128,24 +129,30 @@ def build_allotment(
     yield Request(Kind.SLOT_CARBON, AllotSlotCarbon(market, first_start_s, slots, connections, 0))
 
 
-def mix_carbon(rules: CarbonRules, members: Sequence[MemberCarbon]) -> SlotAllocation:
+def mix_carbon(
+    import_mg_per_kwh: int, members: Sequence[MemberCarbon], generation_mg_per_kwh: Sequence[int]
+) -> SlotAllocation:
     """Allocate a slot's carbon as if all members were on one lossless bus.
 
     This is proportional sharing on a single bus, so a grid model without losses or distances would
     give the same result.
+
+    Args:
+        generation_mg_per_kwh: the emission factor of each member's plant.
     """
     load_wh = sum(part.load_wh for part in members)
     generated_wh = sum(part.generated_wh for part in members)
     imported_wh, exported_wh = max(0, load_wh - generated_wh), max(0, generated_wh - load_wh)
-    imported_ug = rules.supplier_mg_per_kwh * imported_wh
-    generated_ug = rules.generation_mg_per_kwh * generated_wh
+    imported_ug = import_mg_per_kwh * imported_wh
+    plants = zip(members, generation_mg_per_kwh, strict=True)
+    generated_ug = sum(part.generated_wh * mg_per_kwh for part, mg_per_kwh in plants)
     weights = [*(part.load_wh for part in members), exported_wh]
     total_ug = imported_ug + generated_ug
     *load_ug, exported_ug = (
         split_by_largest_remainder(total_ug, weights) if total_ug else [0] * len(weights)
     )
     slot = SlotCarbon(
-        import_mg_per_kwh=rules.supplier_mg_per_kwh,
+        import_mg_per_kwh=import_mg_per_kwh,
         imported_wh=imported_wh,
         generated_wh=generated_wh,
         discharged_wh=0,
@@ -193,11 +200,15 @@ def _read(view: LedgerView, plan: DayPlan, starts: range) -> _Readings:
         return MemberCarbon(import_wh, export_wh, 0, 0, 0, 0, 0)
 
     energies = [[read_energy(member, start_s) for member in members] for start_s in starts]
-    return _Readings(plan, starts, members, energies)
+    day = plan.day.day
+    imports = list_import_mg_per_kwh(view, plan.market, day, starts)
+    plants = [get_generation_mg_per_kwh(view, plan.market, member, day) for member in members]
+    return _Readings(plan, starts, members, energies, imports, plants)
 
 
 def _allocate_untraced(readings: _Readings, due_s: int) -> list[Request]:
-    allocations = [mix_carbon(readings.rules, members) for members in readings.energies]
+    slots = zip(readings.imports_mg_per_kwh, readings.energies, strict=True)
+    allocations = [mix_carbon(*slot, readings.generation_mg_per_kwh) for slot in slots]
     return readings.build_requests(allocations, NOT_TRACED, due_s)
 
 
@@ -213,7 +224,8 @@ def _allocate_traced(
     buses = read_buses(folder)
     model, requests = GridModel(load_network(reference, folder)), []
     for readings in runs:
-        plan, rules, members = readings.plan, readings.rules, readings.members
+        plan, members = readings.plan, readings.members
+        rules = cast("CarbonRules", plan.market.carbon)
         lengths_s = [plan.compute_due_s(Phase.DELIVERED, s) - s for s in readings.starts]
         try:
             if missing := [member for member in members if member not in buses]:
@@ -222,7 +234,11 @@ def _allocate_traced(
                 reference, POWER_FACTOR_PERMILLE, members, [buses[member] for member in members]
             )
             traced = SlotTracer(connections, model.network, rules).trace_energies(
-                model, lengths_s, rules.supplier_mg_per_kwh, readings.energies
+                model,
+                lengths_s,
+                readings.imports_mg_per_kwh,
+                readings.energies,
+                readings.generation_mg_per_kwh,
             )
         except TracingError as error:
             _log.warning("carbon allocated without the grid", day=plan.day.day, reason=str(error))

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import compress, count
+from operator import mul
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -75,6 +76,8 @@ class SlotEnergies(NamedTuple):
     energies_wh: Sequence[Sequence[int]]
     """The four `ENERGIES`."""
     discharged_ug: Sequence[int]
+    generation_mg_per_kwh: Sequence[int] | None = None
+    """Emission factor of each member's plant; None if all have the market's factor."""
 
 
 class Mix(NamedTuple):
@@ -115,7 +118,7 @@ class SlotTracer:
     Args:
         connections: provides the members and their buses.
         network: the network to which the members are connected.
-        rules: provides the emission factor of the members' plants.
+        rules: provides the emission factor of the members' plants, unless a slot has others.
     """
 
     def __init__(self, connections: Connections, network: Network, rules: CarbonRules) -> None:
@@ -125,7 +128,12 @@ class SlotTracer:
         self._tracer: Tracer | None = None
 
     def trace(
-        self, length_s: int, flow: PowerFlow, mg_per_kwh: int, members: Sequence[MemberCarbon]
+        self,
+        length_s: int,
+        flow: PowerFlow,
+        mg_per_kwh: int,
+        members: Sequence[MemberCarbon],
+        generation_mg_per_kwh: Sequence[int] | None = None,
     ) -> TracedSlot:
         """Trace one slot.
 
@@ -137,7 +145,9 @@ class SlotTracer:
         energies_wh = [[getattr(part, name) for part in members] for name in ENERGIES]
         homes = self.attach_homes([length_s], flow, np.array(energies_wh)[:, np.newaxis])
         discharged_ug = [part.discharged_ug for part in members]
-        inputs = SlotEnergies(length_s, mg_per_kwh, energies_wh, discharged_ug)
+        inputs = SlotEnergies(
+            length_s, mg_per_kwh, energies_wh, discharged_ug, generation_mg_per_kwh
+        )
         return self.trace_homes(homes, [inputs])[0]
 
     def attach_homes(
@@ -175,7 +185,7 @@ class SlotTracer:
         # Emissions are divided by the carbon that reached loads, storages, export and loss.
         consumers_wh = [
             [*load_wh, *charged_wh, total["exported_wh"], total["lost_wh"]]
-            for (_, _, (load_wh, _, charged_wh, _), _), total in zip(slots, sums, strict=True)
+            for (_, _, (load_wh, _, charged_wh, _), *_), total in zip(slots, sums, strict=True)
         ]
         hours = [inputs.length_s / SECONDS_PER_HOUR for inputs in slots]
         slacks_ug = [inputs.import_mg_per_kwh for inputs in slots]
@@ -188,9 +198,13 @@ class SlotTracer:
 
     def _sum_emissions(self, inputs: SlotEnergies, sums: dict[str, int]) -> tuple[int, int, int]:
         """Return the carbon of a slot's import, generation and discharge."""
+        generated_ug = self._rules.generation_mg_per_kwh * sums["generated_wh"]
+        if inputs.generation_mg_per_kwh is not None:
+            _, generated_wh, _, _ = inputs.energies_wh
+            generated_ug = sum(map(mul, generated_wh, inputs.generation_mg_per_kwh))
         return (
             inputs.import_mg_per_kwh * sums["imported_wh"],
-            self._rules.generation_mg_per_kwh * sums["generated_wh"],
+            generated_ug,
             sum(inputs.discharged_ug),
         )
 
@@ -198,8 +212,9 @@ class SlotTracer:
         self,
         model: GridModel,
         lengths_s: Sequence[int],
-        mg_per_kwh: int,
+        imports_mg_per_kwh: Sequence[int],
         energies: Sequence[Sequence[MemberCarbon]],
+        generation_mg_per_kwh: Sequence[int] | None = None,
     ) -> list[TracedSlot]:
         """Solve and trace slots, given the energies by slot and member.
 
@@ -211,9 +226,10 @@ class SlotTracer:
         flows = self._connections.solve(model, lengths_s, net_wh, load_wh)
         if not flows.converged.all():
             raise TracingError("the power flow has no solution for these readings")
+        slots = zip(lengths_s, imports_mg_per_kwh, energies, strict=True)
         return [
-            self.trace(length_s, flows.snapshot(index), mg_per_kwh, members)
-            for index, (length_s, members) in enumerate(zip(lengths_s, energies, strict=True))
+            self.trace(length_s, flows.snapshot(index), mg_per_kwh, members, generation_mg_per_kwh)
+            for index, (length_s, mg_per_kwh, members) in enumerate(slots)
         ]
 
     def mix(self, traced: TracedSlot) -> Mix:
@@ -236,8 +252,10 @@ class SlotTracer:
     def _t_per_mwh(self, homes: HomeFlow, slots: Sequence[SlotEnergies]) -> FloatArray:
         emitted = np.zeros(homes.flow.p_source_mw.shape)
         emitted[:, homes.generation] = self._rules.generation_mg_per_kwh
-        for number, (_, mg_per_kwh, (*_, discharged_wh), discharged_ug) in enumerate(slots):
+        for number, (_, mg_per_kwh, (*_, discharged_wh), discharged_ug, plants) in enumerate(slots):
             emitted[number, homes.grids] = mg_per_kwh
+            if plants is not None:
+                emitted[number, homes.generation] = plants
             for row in compress(count(), discharged_wh):
                 column = homes.discharging.start + row
                 emitted[number, column] = discharged_ug[row] / discharged_wh[row]
@@ -252,7 +270,7 @@ def _build_carbon(
     parts_ug: list[int],
 ) -> tuple[SlotCarbon, list[MemberCarbon]]:
     """Return the carbon of a slot and of its members, from the parts that were allotted."""
-    _, mg_per_kwh, energies_wh, discharged_ug = inputs
+    _, mg_per_kwh, energies_wh, discharged_ug, _ = inputs
     load_ug, charged_ug = parts_ug[homes.load], parts_ug[homes.charging]
     exported_ug, lost_ug = parts_ug[homes.charging.stop :]
     slot = SlotCarbon(

@@ -13,7 +13,6 @@ from tests.unit.simulation.runner.small_day import FEEDER
 from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
 from gridpact.core.model import (
-    CarbonRules,
     CarbonStatement,
     MemberCarbon,
     Phase,
@@ -152,7 +151,9 @@ def test_mix_conserves_energy_and_carbon_and_gives_everybody_one_intensity():
             for _ in range(rng.randrange(5))
         ]
         members = [MemberCarbon(load, given, 0, 0, 0, 0, 0) for load, given in registers]
-        slot, parts = mix_carbon(CarbonRules(41_000, 300_007), members)
+        slot, parts = mix_carbon(
+            300_007, members, [rng.choice([0, 41_000, 490_001]) for _ in members]
+        )
         assert (slot.residual_wh, slot.residual_ug) == (0, 0)
         assert sum(part.load_ug for part in parts) == slot.load_ug
         total_ug, total_wh = slot.load_ug + slot.exported_ug, slot.load_wh + slot.exported_wh

@@ -13,7 +13,7 @@ from typing import cast
 
 from msgspec.structs import replace
 
-from gridpact.core.model import CarbonRules, Side, Verdict
+from gridpact.core.model import Side, Verdict
 from gridpact.core.units import PERMILLE, SECONDS_PER_DAY
 from gridpact.ledger.allowances.calculation import CycleOutcome, close_flows
 from gridpact.ledger.allowances.corrections import (
@@ -100,7 +100,7 @@ def apply_advance_cycle(claimed: DeferredContext, _body: AdvanceCycle, _: None) 
     for day in list_days(cycle.first_day, plan.counted_day):
         members.update(map(owner_of, draft.group(f"carbon/{day}")))
         exclude_absent_members(draft, market.market, day)
-    counter = Counter(draft, cast("CarbonRules", market.carbon), terms)
+    counter = Counter(draft, market, terms)
     update_holdings(draft, counter, NumberedCycle(number, cycle), sorted(members))
     if step is Step.VERIFY:
         record_verification(draft, NumberedCycle(number, cycle), sorted(members))

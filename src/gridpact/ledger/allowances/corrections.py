@@ -7,11 +7,10 @@ Until a cycle closes, it counts the corrected days. The close records each membe
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import cast
 
 from msgspec.structs import replace
 
-from gridpact.core.model import CarbonRules, CarbonStatement, Side
+from gridpact.core.model import CarbonStatement, Side
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.allowances.counts import (
     Count,
@@ -190,7 +189,7 @@ def drop_old_corrections(draft: Draft, market: str, closed: NumberedCycle) -> No
 def _find_counter(claimed: DeferredContext, market: str, day: str) -> Counter | None:
     if (terms := get_plan(claimed.draft).find_terms(day)) is None:
         return None
-    return Counter(claimed.draft, cast("CarbonRules", claimed.rules.markets[market].carbon), terms)
+    return Counter(claimed.draft, claimed.rules.markets[market], terms)
 
 
 def _store_billed_import(draft: Draft, market: str, member: str, day: str) -> None:

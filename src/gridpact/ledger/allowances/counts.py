@@ -12,7 +12,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from gridpact.core.codec import plus
-from gridpact.core.model import CarbonRules, CarbonStatement
+from gridpact.core.model import CarbonStatement
 from gridpact.core.model.certificates import DailyUse
 from gridpact.core.units import NANO_PER_MICRO, WH_PER_KWH, ceil_divide, floor_divide
 from gridpact.ledger.allowances.keys import cycle_key, holding_key, holding_of
@@ -20,10 +20,12 @@ from gridpact.ledger.allowances.plan import NumberedCycle, add_days, get_plan
 from gridpact.ledger.allowances.records import get_corrections
 from gridpact.ledger.allowances.terms import SCHEME, UNIT_UG, DayCount
 from gridpact.ledger.allowances.types import UNITS_MAX, Cycle, CycleState, Duty
+from gridpact.ledger.carbon.days import get_highest_mg_per_kwh
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.days.memberships import takes_part
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.policy.allowances import AllowanceTerms
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug
@@ -48,7 +50,7 @@ class Counter(NamedTuple):
     """Counts members' days under the terms of one cycle."""
 
     state: StateReader
-    carbon: CarbonRules
+    market: Market
     terms: AllowanceTerms
 
     def count_day(self, member: str, day: str, imports_wh: dict[str, int | None]) -> Count:
@@ -62,8 +64,7 @@ class Counter(NamedTuple):
             emitted_ug = contractual_of_day_ug(statement, use)
             known_wh = sum(use.used_wh) if use else known_wh  # It may be corrected already.
         # Power flows are not checked, but no mix is dirtier than its dirtiest source.
-        factor = max(self.carbon.supplier_mg_per_kwh, self.carbon.generation_mg_per_kwh)
-        highest_ug = import_wh * factor
+        highest_ug = import_wh * get_highest_mg_per_kwh(self.state, self.market, day)
         # Carbon is not traced again after a correction, so the day keeps its mean intensity.
         if known_wh:
             emitted_ug = min(highest_ug, floor_divide(emitted_ug * import_wh, known_wh))

@@ -11,7 +11,7 @@ from typing import cast
 from msgspec.structs import replace
 
 from gridpact.core.codec import plus
-from gridpact.core.model import CarbonRules, Side
+from gridpact.core.model import Side
 from gridpact.ledger.allowances.counts import (
     Counter,
     list_days,
@@ -54,7 +54,6 @@ def restate_closed_cycles(claimed: DeferredContext, market: str, day: str | None
         day: a billed day, to leave out the cycles that it cannot change. An import bills many days.
     """
     draft, plan = claimed.draft, get_plan(claimed.draft)
-    carbon = cast("CarbonRules", claimed.rules.markets[market].carbon)
     booking = find_booking_day(claimed.rules, draft)
     cycles = [item for item in list_closed_cycles(draft) if item.number > plan.final_cycle]
     has_banked_changed = False
@@ -64,7 +63,7 @@ def restate_closed_cycles(claimed: DeferredContext, market: str, day: str | None
         if not (day is None or closed.cycle.first_day <= day <= next_day or has_banked_changed):
             continue
         terms = cast("AllowanceTerms", plan.find_terms(closed.cycle.first_day))
-        _count_again(draft, market, Counter(draft, carbon, terms), closed)
+        _count_again(draft, market, Counter(draft, claimed.rules.markets[market], terms), closed)
         # Without a day to bill them on, the amounts wait for a later recount.
         if booking is not None:
             has_banked_changed = _restate_cycle(draft, booking, terms, closed)

@@ -18,7 +18,6 @@ from operator import attrgetter
 from gridpact.core.codec import CodecError, Wire, encode
 from gridpact.core.model import (
     CarbonLine,
-    CarbonRules,
     CarbonStatement,
     CarbonStore,
     MemberCarbon,
@@ -29,9 +28,13 @@ from gridpact.core.model import (
     SlotState,
     Verdict,
 )
+from gridpact.ledger.carbon.factors import get_generation_mg_per_kwh, list_import_mg_per_kwh
+from gridpact.ledger.carbon.fuels import FUEL_LEAF, FUELS_SINCE
+from gridpact.ledger.carbon.intensities import get_intensities
+from gridpact.ledger.carbon.slot_factors import SlotFactors, compute_slot_factors, record_factors
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, DeferredContext, slots_of_range
+from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import (
     carbon_key,
     carbon_store_key,
@@ -148,10 +151,14 @@ def apply_slot_carbon(claimed: DeferredContext, body: AllotSlotCarbon, _: None) 
         }
         for start_s, state in zip(starts, states, strict=True)
     ]
+    factors = [
+        compute_slot_factors(draft, market, state.tariff.billing_day, start_s, slot, parts)
+        for start_s, state, slot in zip(starts, states, body.slots, strict=True)
+    ]
     updates = {
         participant: _MemberUpdate(
             _store_after(draft, market, participant, slots),
-            _lines_by_day(market, starts, states, participant, slots, purchases),
+            _lines_by_day(factors, participant, slots, purchases),
         )
         for participant, slots in parts.items()
     }
@@ -164,6 +171,8 @@ def apply_slot_carbon(claimed: DeferredContext, body: AllotSlotCarbon, _: None) 
         _book(draft, market, participant, update)
     for start_s, slot in zip(starts, body.slots, strict=True):
         draft.put(slot_carbon_key(market.market, start_s), slot)
+    if rules_version(claimed.rules, draft) >= FUELS_SINCE:
+        record_factors(draft, market.market, factors)
     return Verdict.ACCEPTED
 
 
@@ -213,13 +222,16 @@ def _pairs(parts: Iterable[MemberCarbon]) -> Iterable[tuple[int, int]]:
 
 def _validate_slots(draft: Draft, market: Market, body: AllotSlotCarbon) -> Verdict:
     """Check that each slot's energy and carbon totals balance, ignoring members' figures."""
-    verdict = _validate_range(draft, market, _starts(market, body.first_start_s, len(body.slots)))
-    rules = market.carbon
-    if verdict != Verdict.ACCEPTED or rules is None:
+    starts = _starts(market, body.first_start_s, len(body.slots))
+    verdict = _validate_range(draft, market, starts)
+    if verdict != Verdict.ACCEPTED:
         return verdict
     if any(slot.residual_wh for slot in body.slots):
         return Verdict.CARBON_ENERGY_WRONG
-    if any(slot.residual_ug or not _emissions_match(rules, slot) for slot in body.slots):
+    if any(
+        slot.residual_ug or not _emissions_match(draft, market, start_s, slot)
+        for start_s, slot in zip(starts, body.slots, strict=True)
+    ):
         return Verdict.CARBON_UNBALANCED
     losses = ((slot.lost_wh, slot.lost_ug) for slot in body.slots)
     exports = ((slot.exported_wh, slot.exported_ug) for slot in body.slots)
@@ -228,11 +240,19 @@ def _validate_slots(draft: Draft, market: Market, body: AllotSlotCarbon) -> Verd
     return Verdict.ACCEPTED
 
 
-def _emissions_match(rules: CarbonRules, slot: SlotCarbon) -> bool:
-    """Whether the emissions are factor times energy."""
-    imported_ug = slot.import_mg_per_kwh * slot.imported_wh
-    generated_ug = rules.generation_mg_per_kwh * slot.generated_wh
-    return (slot.imported_ug, slot.generated_ug) == (imported_ug, generated_ug)
+def _emissions_match(draft: Draft, market: Market, start_s: int, slot: SlotCarbon) -> bool:
+    """Whether the emissions are factor times energy, as far as the totals alone can show."""
+    day = draft.require(slot_key(market.market, start_s), SlotState).tariff.billing_day
+    # Without a signed series, a simulation's grid operator states the intensities of its own.
+    is_signed = get_intensities(draft, market.market, day) is not None
+    (due_mg_per_kwh,) = list_import_mg_per_kwh(draft, market, day, [start_s])
+    if is_signed and slot.import_mg_per_kwh != due_mg_per_kwh:
+        return False
+    if slot.imported_ug != slot.import_mg_per_kwh * slot.imported_wh:
+        return False
+    if market.carbon is None or draft.group(FUEL_LEAF.name):
+        return True  # Only the parts show whose plants ran.
+    return slot.generated_ug == market.carbon.generation_mg_per_kwh * slot.generated_wh
 
 
 def _validate_parts(
@@ -258,9 +278,16 @@ def _validate_parts(
         slot_parts = [member_parts[index] for member_parts in parts.values()]
         if _sum_fields(slot_parts, ENERGIES) != attrgetter(*ENERGIES)(slot):
             return Verdict.CARBON_ENERGY_WRONG
-    for index, slot in enumerate(slots):
+    for index, (slot, state) in enumerate(zip(slots, states, strict=True)):
         slot_parts = [member_parts[index] for member_parts in parts.values()]
         if _sum_fields(slot_parts, CARBONS) != attrgetter(*CARBONS)(slot):
+            return Verdict.CARBON_UNBALANCED
+        day = state.tariff.billing_day
+        if slot.generated_ug != sum(
+            part.generated_wh * get_generation_mg_per_kwh(draft, market, owner, day)
+            for owner, part in zip(parts, slot_parts, strict=True)
+            if part.generated_wh
+        ):
             return Verdict.CARBON_UNBALANCED
     for owner, member_parts in parts.items():
         stored_ug = _stored_ug(draft, market, owner)
@@ -299,17 +326,14 @@ def _store_after(
 
 
 def _lines_by_day(
-    market: Market,
-    starts: range,
-    states: Sequence[SlotState],
+    factors: Sequence[SlotFactors],
     owner: str,
     parts: Sequence[MemberCarbon],
     purchases: Sequence[Purchases],
 ) -> dict[str, list[CarbonLine]]:
     by_day: dict[str, list[CarbonLine]] = {}
-    for start_s, state, part, bought in zip(starts, states, parts, purchases, strict=True):
-        line = _line(market, start_s, part, bought[owner])
-        by_day.setdefault(state.tariff.billing_day, []).append(line)
+    for slot, part, bought in zip(factors, parts, purchases, strict=True):
+        by_day.setdefault(slot.day, []).append(_line(slot, part, bought[owner]))
     return by_day
 
 
@@ -343,11 +367,8 @@ def _book(draft: Draft, market: Market, owner: str, update: _MemberUpdate) -> No
         draft.put(key, add_carbon(statement, lines, frontier))
 
 
-def _line(
-    market: Market, start_s: int, part: MemberCarbon, purchases_wh: tuple[int, int]
-) -> CarbonLine:
+def _line(slot: SlotFactors, part: MemberCarbon, purchases_wh: tuple[int, int]) -> CarbonLine:
     """Build a statement line with the flow-traced and the market-based carbon of one slot."""
-    rules = market.carbon or CarbonRules(0, 0)
     bought, supplied = purchases_wh
-    bought_ug, supplied_ug = contractual_ug(bought, supplied, rules)
-    return CarbonLine(start_s, part, bought, bought_ug, supplied, supplied_ug)
+    bought_ug, supplied_ug = contractual_ug(bought, supplied, slot.market_based)
+    return CarbonLine(slot.start_s, part, bought, bought_ug, supplied, supplied_ug)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from gridpact.core.codec import Natural, Quantity, Wire
 from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.terms import StateReader
 
@@ -41,3 +42,11 @@ def get_carbon_day(state: StateReader, market: str, day: str) -> CarbonDay | Non
     An archived day has its record in the archive.
     """
     return state.get(carbon_day_key(market, day), CarbonDay)
+
+
+def get_highest_mg_per_kwh(state: StateReader, market: Market, day: str) -> int:
+    """Return the factor of the dirtiest source of a day whose carbon is allocated."""
+    if (record := get_carbon_day(state, market.market, day)) is not None:
+        return record.highest_mg_per_kwh
+    rules = market.carbon
+    return max(rules.supplier_mg_per_kwh, rules.generation_mg_per_kwh) if rules else 0

@@ -22,7 +22,8 @@ from gridpact.core.model.certificates import (
     UseLine,
 )
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.certificates.devices import LOAD, devices_of
+from gridpact.ledger.carbon.fuels import get_fuel
+from gridpact.ledger.certificates.devices import devices_of, is_certifiable
 from gridpact.ledger.certificates.export_limits import deduct_excess, has_export_limits
 from gridpact.ledger.certificates.issuance import put_register
 from gridpact.ledger.certificates.keys import final_slots_key, measured_key, use_key
@@ -150,7 +151,8 @@ def _correct(
         _settle(draft, body, measured, before, after, location.slot_index)
     devices = devices_of(draft, body.owner)
     for name, device in devices.items():
-        if register_of(name, device) == location.register and device.terms.technology != LOAD:
+        is_corrected = register_of(name, device) == location.register
+        if is_corrected and is_certifiable(draft, body.owner, device, location.day):
             _update_generation_total(draft, device, location, after.given_wh, before.given_wh)
             note_plant_day(rules, draft, body.owner, location.day, before)
             official = list_official(get_plant_day(rules, draft, body.owner, location.day), before)
@@ -175,7 +177,7 @@ def _withdraw_above_limit(rules: Rules, draft: Draft, market: Market, owner: str
     allowed_wh = deduct_excess(draft, version, market, owner, measured.starts_s, given_wh)
     for name, device in devices_of(draft, owner).items():
         register = registers.get(register_of(name, device))
-        if register is not None and device.terms.technology != LOAD:
+        if register is not None and is_certifiable(draft, owner, device, day):
             unit_wh = require_zone(rules, draft, device.terms.zone).scheme.certificate_wh
             due_wh = allowed_wh[register.register]
             changed = withdraw(rules, draft, owner, name, day, register, due_wh, unit_wh)
@@ -358,6 +360,8 @@ def _validate_official(
         _, owner, name = key.split("/")
         device = draft.require(key, Device)
         if name == payload.device and device.terms.zone == body.zone:
+            if get_fuel(draft, owner, body.day) is not None:
+                break
             measured = draft.get(measured_key(owner, body.day), MeasuredDay)
             for register in measured.registers if measured is not None else ():
                 if register.register == register_of(name, device):

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from gridpact.core.model import Metering, Verdict
 from gridpact.core.model.certificates import Device, DeviceTerms, ListedDevice, PowerLimits, Scheme
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide
+from gridpact.ledger.carbon.fuels import get_fuel
 from gridpact.ledger.certificates.keys import device_key, listed_key
 from gridpact.ledger.certificates.transactions import (
     DevicePayload,
@@ -21,6 +22,7 @@ from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.device_limits import limit_active_w
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import metering_key, power_key
+from gridpact.ledger.rules.terms import StateReader
 
 STORAGE, LOAD = "storage", "load"
 """Technologies that generate nothing."""
@@ -171,6 +173,14 @@ def output_max_wh(terms: DeviceTerms, length_s: int) -> int:
     """
     scaled_energy = terms.capacity_w * (PERMILLE + OVERRUN_PERMILLE) * length_s
     return ceil_divide(scaled_energy, PERMILLE * SECONDS_PER_HOUR)
+
+
+def is_certifiable(state: StateReader, owner: str, device: Device, day: str) -> bool:
+    """Return whether a device has output that can earn certificates on a day.
+
+    A fuel outranks the technology with which the device was registered.
+    """
+    return device.terms.technology != LOAD and get_fuel(state, owner, day) is None
 
 
 def devices_of(draft: Draft, owner: str) -> dict[str, Device]:

@@ -25,7 +25,13 @@ from gridpact.core.model.certificates import (
 )
 from gridpact.core.units import ceil_divide, floor_divide
 from gridpact.ledger.certificates.bundles import add_by_slot, bundle_of, split
-from gridpact.ledger.certificates.devices import LOAD, STORAGE, devices_by_owner, output_max_wh
+from gridpact.ledger.certificates.devices import (
+    LOAD,
+    STORAGE,
+    devices_by_owner,
+    is_certifiable,
+    output_max_wh,
+)
 from gridpact.ledger.certificates.export_limits import deduct_excess, has_export_limits
 from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
 from gridpact.ledger.certificates.keys import device_key, final_slots_key, measured_key
@@ -197,6 +203,8 @@ def list_uncertified(
     lengths_s = [end_of_slot_s(state, market, start_s) - start_s for start_s in final.starts_s]
     outputs = []
     for name, (owner, device) in sorted(devices.items()):
+        if not is_certifiable(state, owner, device, day):
+            continue
         measured = state.get(measured_key(owner, day), MeasuredDay) or NOTHING_MEASURED
         given_wh = {item.register: item.given_wh for item in measured.registers}
         allowed_wh = deduct_excess(state, version, market, owner, final.starts_s, given_wh)

@@ -18,7 +18,7 @@ from gridpact.core.model.certificates import (
     Registers,
 )
 from gridpact.ledger.certificates.bundles import pad_to_slots
-from gridpact.ledger.certificates.devices import LOAD, devices_by_owner, output_max_wh
+from gridpact.ledger.certificates.devices import devices_by_owner, is_certifiable, output_max_wh
 from gridpact.ledger.certificates.export_limits import deduct_excess
 from gridpact.ledger.certificates.keys import (
     DEVICE_READINGS,
@@ -80,6 +80,12 @@ def _keep_day(
         list_sales(draft, market, at_s, draft.require(slot_key(market.market, at_s), SlotState))
         for at_s in starts
     ]
+    plants = {
+        owner: {
+            name: unit for name, unit in owned.items() if is_certifiable(draft, owner, unit, day)
+        }
+        for owner, owned in devices.items()
+    }
     allowed_wh = {}
     for owner in filter(devices.__contains__, by_owner):
         given_wh = {register: given for register, (_, given) in by_owner[owner].items()}
@@ -91,7 +97,7 @@ def _keep_day(
         lengths_s = lengths_of(rules, draft, market.market, starts)
         measured_devices = {
             owner: owned
-            for owner, owned in devices.items()
+            for owner, owned in plants.items()
             if not has_estimated_output(draft, market.market, owner, day)
         }
         outputs = _list_outputs(
@@ -102,7 +108,7 @@ def _keep_day(
         certified_wh = _get_energies(outputs)
     elif premiums:
         certified_wh = _get_energies(
-            _list_outputs(draft, rules, devices, allowed_wh, opened[before:])
+            _list_outputs(draft, rules, plants, allowed_wh, opened[before:])
         )
     traded = sum_by_member(sales, before, premiums, certified_wh)
     generated: dict[tuple[str, str], int] = {}
@@ -113,9 +119,9 @@ def _keep_day(
         owned = devices.get(owner, {})
         measured = draft.get(measured_key(owner, day), MeasuredDay) or NOTHING_MEASURED
         registers = _extend_registers(measured, readings, before, len(starts))
-        for name, device in owned.items():
+        for name, device in plants.get(owner, {}).items():
             register = register_of(name, device)
-            if register not in readings or device.terms.technology == LOAD:
+            if register not in readings:
                 continue
             new_wh = active_wh(device, registers[register].given_wh, opened)[before:]
             source = (device.terms.zone, device.terms.technology)
@@ -165,6 +171,7 @@ def _list_outputs(
     """Return, per slot and owner, the output whose certificates are delivered with trades.
 
     Args:
+        devices: the devices that can earn certificates, by owner and id.
         outputs_wh: the output within the export limits, by owner and register.
         lengths_s: the lengths of the slots, if output beyond a device's capacity is left out.
     """
@@ -172,7 +179,7 @@ def _list_outputs(
     for owner, registers in outputs_wh.items():
         for name, device in devices.get(owner, {}).items():
             register, terms = register_of(name, device), device.terms
-            if register not in registers or terms.technology == LOAD or terms.official_go:
+            if register not in registers or terms.official_go:
                 continue
             if require_zone(rules, draft, terms.zone).scheme.with_trades:
                 given_wh = active_wh(device, registers[register], opened)

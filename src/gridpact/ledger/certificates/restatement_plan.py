@@ -18,7 +18,7 @@ from gridpact.core.model.certificates import (
     SlotTrades,
     Zone,
 )
-from gridpact.ledger.certificates.devices import LOAD, devices_by_owner
+from gridpact.ledger.certificates.devices import devices_by_owner, is_certifiable
 from gridpact.ledger.certificates.export_limits import deduct_excess
 from gridpact.ledger.certificates.holdings import is_expired
 from gridpact.ledger.certificates.keys import SLOT_TRADES, final_slots_key
@@ -99,7 +99,7 @@ def plan_restatement(
         for name, unit in devices.items():
             if unit.terms.submetered:
                 return None  # The daily files have no readings of a submeter.
-            if unit.terms.technology != LOAD and owner in shares:
+            if is_certifiable(draft, owner, unit, day) and owner in shares:
                 plants[owner] = name, unit
     if is_expired(rules, draft, zone, day) or not set(starts_s) <= set(slots_s):
         return None

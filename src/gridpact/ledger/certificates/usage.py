@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from gridpact.core.model.certificates import DailyUse, UseLine
+from gridpact.ledger.carbon.days import get_carbon_day
+from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.settlement.carbon import contractual_ug, covered_wh
+from gridpact.ledger.settlement.carbon import covered_wh
 
 NO_USE = DailyUse([], [], [], 0, 0, [])
 """The empty usage statement of a day that has no final slot yet."""
@@ -35,15 +37,30 @@ def write_use(
             list(starts_s),
             list(used_wh),
             list(retired_wh),
-            carbon_of_use_ug(market, used_wh, retired_wh),
+            _compute_carbon_ug(draft, market, day, starts_s, used_wh, retired_wh),
             previous.lines + len(lines),
             frontier,
         ),
     )
 
 
-def carbon_of_use_ug(market: Market, used_wh: Sequence[int], retired_wh: Sequence[int]) -> int:
+def _compute_carbon_ug(
+    draft: Draft,
+    market: Market,
+    day: str,
+    starts_s: Sequence[int],
+    used_wh: Sequence[int],
+    retired_wh: Sequence[int],
+) -> int:
     """Return a member's market-based carbon of a day; 0 if the market has no carbon rules."""
     if market.carbon is None:
         return 0
-    return sum(contractual_ug(*covered_wh(used_wh, retired_wh), market.carbon))
+    record = get_carbon_day(draft, market.market, day)
+    grid_mg_per_kwh = record.grid_mg_per_kwh if record else get_grid_mg_per_kwh(draft, market, day)
+    # Energy from a fuel has no certificates, so its carbon is part of the uncovered consumption.
+    mixes = dict(record.residual_mixes) if record else {}
+    covered, _ = covered_wh(used_wh, retired_wh)
+    return covered * market.carbon.generation_mg_per_kwh + sum(
+        max(0, used - retired) * mixes.get(start_s, grid_mg_per_kwh)
+        for start_s, used, retired in zip(starts_s, used_wh, retired_wh, strict=True)
+    )

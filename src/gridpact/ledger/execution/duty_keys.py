@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from gridpact.core.codec import Wire
 from gridpact.core.model import Party, Phase, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.carbon.factors import list_import_mg_per_kwh
 from gridpact.ledger.certificates.devices import devices_by_owner
 from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zones import certified_market
@@ -144,14 +145,13 @@ def _is_due_carbon(sent: Submission, body: AllotMemberCarbon | AllotSlotCarbon, 
 
 
 def _is_due_slot_carbon(sent: Submission, body: AllotSlotCarbon, _: None) -> bool:
-    """Return whether the totals are due, lie within one day, and use the market's factor."""
+    """Return whether the totals are due, lie within one day, and use that day's intensities."""
     plan = sent.find_plan(body.market, body.first_start_s)
     if plan is None or plan.market.carbon is None or not _is_due_carbon(sent, body, None):
         return False
-    factor_mg_per_kwh = plan.market.carbon.supplier_mg_per_kwh
-    return plan.starts.index(body.first_start_s) + len(body.slots) <= plan.day.slots and all(
-        slot.import_mg_per_kwh == factor_mg_per_kwh for slot in body.slots
-    )
+    starts = plan.starts[plan.starts.index(body.first_start_s) :][: len(body.slots)]
+    due_mg_per_kwh = list_import_mg_per_kwh(sent.draft, plan.market, plan.day.day, starts)
+    return [slot.import_mg_per_kwh for slot in body.slots] == due_mg_per_kwh
 
 
 def _is_measured_output(sent: Submission, body: IssueCertificates, payload: IssuePayload) -> bool:

@@ -4,16 +4,35 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from operator import attrgetter
+from typing import NamedTuple
 
 import msgspec
 
 from gridpact.core.codec import plus
 from gridpact.core.model import CarbonLine, CarbonRules, CarbonStatement, Contract, MemberCarbon
 from gridpact.core.model.certificates import DailyUse
+from gridpact.core.units import floor_divide
 from gridpact.ledger.settlement.imbalance import contracted_net_wh
 
 NO_CARBON = CarbonStatement(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, [])
 """An empty carbon statement."""
+
+
+class Supply(NamedTuple):
+    """The energy of one source in a slot, with its emission factor."""
+
+    energy_wh: int
+    mg_per_kwh: int
+
+
+def compute_mean_mg_per_kwh(supplies: Sequence[Supply]) -> int:
+    """Return the factor of a mix that has some energy, rounded down.
+
+    >>> compute_mean_mg_per_kwh([Supply(1_000, 500_000), Supply(2_000, 0)])
+    166666
+    """
+    mass_ug = sum(energy_wh * mg_per_kwh for energy_wh, mg_per_kwh in supplies)
+    return floor_divide(mass_ug, sum(supply.energy_wh for supply in supplies))
 
 
 def purchases_wh(contracts: Sequence[Contract], net_wh: int) -> tuple[int, int]:
@@ -64,13 +83,13 @@ def with_certificates(
 ) -> CarbonStatement:
     """Return a carbon statement whose market-based part comes from the usage statement."""
     bought_wh, supplied_wh = covered_wh(use.used_wh, use.retired_wh)
-    bought_ug, supplied_ug = contractual_ug(bought_wh, supplied_wh, rules)
+    bought_ug = bought_wh * rules.generation_mg_per_kwh
     return msgspec.structs.replace(
         statement,
         bought_wh=bought_wh,
         bought_ug=bought_ug,
         supplied_wh=supplied_wh,
-        supplied_ug=supplied_ug,
+        supplied_ug=use.carbon_ug - bought_ug,
     )
 
 

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.accounts.erasures import ErasureRequest
 from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
+from gridpact.ledger.carbon.fuels import FUELS_SINCE
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.days.types import GRID_PRICES, GRID_PRICES_SINCE
 from gridpact.ledger.kernel import Document, Draft, Entry, Privacy
@@ -44,6 +45,12 @@ from gridpact.ledger.succession.types import (
 )
 
 _WHILE_PAUSED = frozenset((Kind.VOTE, Kind.CONFIRM_MOVE, Kind.CANCEL_MOVE))
+
+_NAMESPACES_SINCE = {
+    GRID_PRICES: GRID_PRICES_SINCE,
+    **dict.fromkeys(("fuel", "intensities", "carbon-day"), FUELS_SINCE),
+}
+"""First rules version of the namespaces that are younger than the import."""
 
 
 def check_open(entries: Mapping[str, Entry], kind: int) -> Verdict:
@@ -105,9 +112,8 @@ def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verd
     items: list[CarriedEntry | CarriedRow] = [*body.parties, *payload.entries, *payload.archived]
     if pending is None or compute_root([*map(commit_to, items)], body.rest) != pending.root:
         return Verdict.IMPORT_WRONG
-    if rules_version(call.rules, draft) < GRID_PRICES_SINCE and any(
-        commit_to(item)[0].partition("/")[0] == GRID_PRICES for item in items
-    ):
+    names = {commit_to(item)[0].partition("/")[0] for item in items}
+    if any(rules_version(call.rules, draft) < _NAMESPACES_SINCE.get(name, 0) for name in names):
         return Verdict.IMPORT_WRONG  # Earlier rules do not know this namespace.
     try:
         is_valid = (

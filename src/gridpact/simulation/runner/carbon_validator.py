@@ -59,7 +59,9 @@ def trace_pending(home: Path) -> list[ReportCarbon]:
             raise TracingError(f"the allocation has no energies of {', '.join(missing)}")
         for offset, slot in enumerate(body.slots):
             members = [parts[body.first_start_s, name][offset] for name in connections.members]
-            (traced,) = tracer.trace_energies(model, [length_s], slot.import_mg_per_kwh, [members])
+            (traced,) = tracer.trace_energies(
+                model, [length_s], [slot.import_mg_per_kwh], [members]
+            )
             results.append(summarize_carbon(traced.slot))
         reports.append(ReportCarbon(body.market, body.first_start_s, results, 0))
     return reports

@@ -3,7 +3,6 @@
 import shutil
 
 import pytest
-from msgspec.structs import replace
 from tests.support.community_folder import ADA
 from tests.support.governance import admission, adopt, changes
 from tests.support.ledger_harness import LENGTH_S, SLOT, TARIFF, Bench, decided_by
@@ -124,9 +123,8 @@ def test_no_estimate_ends_the_wait_for_monthly_files(tmp_path):
 
 def test_carbon_waits_for_the_readings_and_has_the_agreed_factor(folder, monkeypatch):
     def allot(factor_mg_per_kwh):
-        rules = replace(Office.open(folder).market.carbon, supplier_mg_per_kwh=factor_mg_per_kwh)
         parts = [MemberCarbon(load_wh, 0, 0, 0, 0, 0, 0) for load_wh in (1_000, 0, 1_000)]
-        allocations, members = [mix_carbon(rules, parts)], ["m1", "m2", "m3"]
+        allocations, members = [mix_carbon(factor_mg_per_kwh, parts, [0] * 3)], ["m1", "m2", "m3"]
         requests = build_allotment(MARKET, at(1), members, allocations, NOT_TRACED)
         return sign_as(folder, STANDBY, *(request[:3] for request in requests))
 

@@ -104,7 +104,7 @@ def test_lines_may_come_in_any_portions() -> None:
 def test_certificates_replace_only_the_market_based_part_of_a_statement():
     """The surplus certificates of the first slot do not cover the second."""
     statement = msgspec.structs.replace(NO_CARBON, load_wh=800, load_ug=9)
-    use = DailyUse([0, 900], [300, 500], [400, 100], 0, 0, [])
+    use = DailyUse([0, 900], [300, 500], [400, 100], 136_000, 0, [])
     assert with_certificates(statement, use, CarbonRules(40, 300)) == msgspec.structs.replace(
         statement, bought_wh=400, bought_ug=16_000, supplied_wh=400, supplied_ug=120_000
     )

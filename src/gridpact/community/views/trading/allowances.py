@@ -35,7 +35,6 @@ from gridpact.operations.goods import WantedOrder, read_standing_orders
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gridpact.core.model import CarbonRules
     from gridpact.operations.view import LedgerView
 
 State = Literal["counting", "trading", "closed"]
@@ -169,7 +168,7 @@ def read_position(view: LedgerView, cycle: CycleSummary, member: str) -> Positio
     if (holding := view.get(holding_key(member, SCHEME), AllowanceHolding)) is None:
         return None
     # Certificates that were retired since the last step lower the emissions at the next one.
-    counter = Counter(view, cast("CarbonRules", view.genesis.markets[0].carbon), cycle.terms)
+    counter = Counter(view, view.genesis.markets[0], cycle.terms)
     days = list_days(str(cycle.first_day), get_plan(view).counted_day)
     emitted_g = floor_divide(counter.count_days(member, days).emitted_ug, UNIT_UG)
     missing_g = max(0, emitted_g - holding.flows.held - holding.flows.surrendered)
