@@ -103,7 +103,7 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
         hours = lines.slot_s / SECONDS_PER_HOUR
         parts = fill_intensities(lines.parts(), elements.stores, intensities, hours)
         return FlowSeries(elements.network, elements.stores, hours, True, parts)
-    network = _network_reference(reference, path)
+    network = find_network_reference(reference, path)
     if network is not None and options.injections is not None:
         return _load_injection_series(network, options.injections, options, intensities)
     _reject_injections(options, reference)
@@ -142,7 +142,7 @@ def _reject_injections(options: ReadOptions, reference: str) -> None:
         raise InputError([Problem("--injections", message)])
 
 
-def _network_reference(reference: str, path: Path) -> str | None:
+def find_network_reference(reference: str, path: Path) -> str | None:
     """Return the `grid` reference for the input, or None if it is a solved-flow file."""
     form, colon, rest = reference.partition(":")
     if colon and rest and form in {"csv", "pandapower", "pgm", "simbench"}:
