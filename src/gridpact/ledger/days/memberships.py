@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-
 from gridpact.core.model import Verdict
+from gridpact.ledger.days.membership_index import MembershipIndex
 from gridpact.ledger.days.types import Membership, SetMembership, membership_key, midnight_s
-from gridpact.ledger.kernel import Account, Draft, account_key
+from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
 from gridpact.ledger.rules.terms import StateReader
 
 EVERY_MARKET_SINCE = 6
 """First rules version in which every market has memberships, daily readings and invoices."""
+NO_MEMBERSHIP = Membership([], [], [])
 
 
 def keeps_days(call: Call, market: str) -> bool:
     """Return whether a market exists and accepts memberships, daily readings and invoices."""
     return market in call.rules.markets and (
-        call.rules.mechanism(market).membership_problems is not None
+        call.rules.mechanism(market).has_plant_shares is not None
         or rules_version(call.rules, call.draft) >= EVERY_MARKET_SINCE
     )
 
@@ -46,30 +46,25 @@ def apply_membership(claimed: DeferredContext, body: SetMembership, payload: Mem
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     if draft.get(account_key(body.participant), Account) is None:
         return Verdict.UNKNOWN_PARTY
-    staged = draft.fork()
     key = membership_key(body.participant, body.market)
-    staged.put(key, payload)
-    find_problems = claimed.rules.mechanism(body.market).membership_problems
-    if _has_double_holder(staged, body.market) or (find_problems and find_problems(staged, market)):
+    before = draft.get(key, Membership) or NO_MEMBERSHIP
+    index = _open_index(claimed, body.market)
+    index.replace(before, payload)
+    has_plant_shares = claimed.rules.mechanism(body.market).has_plant_shares
+    if index.has_double_holder() or (
+        has_plant_shares and index.has_wrong_shares(per_plant=has_plant_shares(market))
+    ):
+        index.replace(payload, before)
         return Verdict.MEMBERSHIP_WRONG
     draft.put(key, payload)
     return Verdict.ACCEPTED
 
 
-def _has_double_holder(draft: Draft, market: str) -> bool:
-    """Return whether a metering point has two participations that overlap in time."""
-    spans: dict[str, list[tuple[int, int]]] = defaultdict(list)
-    for key in draft.group(f"membership/{market}"):
-        for term in draft.require(key, Membership).participations:
-            spans[term.meter].append((term.since_s, term.until_s))
-    return any(map(has_overlap, spans.values()))
-
-
-def has_overlap(times: list[tuple[int, int]]) -> bool:
-    """Return whether two intervals overlap, or one is empty or reversed."""
-    ordered = sorted(times)
-    ends = [0, *(until_s for _, until_s in ordered)]
-    return any(
-        since_s < before_s or until_s <= since_s
-        for before_s, (since_s, until_s) in zip(ends, ordered, strict=False)
-    )
+def _open_index(claimed: DeferredContext, market: str) -> MembershipIndex:
+    """Return the index of a market's memberships, which a barrier builds only once."""
+    draft, group = claimed.draft, f"membership/{market}"
+    index: MembershipIndex | None = claimed.cache.get(group)
+    if index is None:
+        index = MembershipIndex(draft.require(key, Membership) for key in draft.group(group))
+        claimed.cache[group] = index
+    return index

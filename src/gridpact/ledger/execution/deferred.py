@@ -6,6 +6,8 @@ block confers no advantage, so transactions of different senders commute within 
 
 from __future__ import annotations
 
+from typing import Any
+
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Verdict
@@ -30,13 +32,18 @@ def apply_claims(draft: Draft, rules: Rules, time_s: int) -> None:
     for key in draft.group("claim"):
         claim = draft.require(key, Claim)
         pending.append((place_of(rules, key, claim.kind, claim.submitted_ms), key, claim))
+    cache: dict[str, Any] = {}
+    cached_kind = None
     # (sender, nonce) is unique, so the order is total and identical on every replica. A rejected
     # effect does not fail the barrier. All effects share one draft and nothing is rolled back, so
     # an effect that rejects may write nothing except the release of its own escrow or locks.
     for (_, _, sender, nonce), key, claim in sorted(pending, key=lambda row: row[0]):
         entry = draft.entry(key)
         salt = entry.salt if entry is not None else b""
-        claimed = DeferredContext(rules, draft, sender, salt, nonce, time_s)
+        if claim.kind != cached_kind:  # Effects of another type do not update the indexes.
+            cache.clear()
+            cached_kind = claim.kind
+        claimed = DeferredContext(rules, draft, sender, salt, nonce, time_s, cache)
         verdict = _apply(claimed, key, claim)
         draft.delete(key)
         draft.events.append(Event(key, int(verdict)))

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 
 from gridpact.ledger.days.types import Membership
-from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.kernel import owner_of
+from gridpact.ledger.rules.interfaces import DeferredContext
 
 
 def list_price_changes(before: Membership, after: Membership) -> Iterator[tuple[int, int]]:
@@ -17,21 +19,33 @@ def list_price_changes(before: Membership, after: Membership) -> Iterator[tuple[
 
 
 def list_handovers(
-    earlier: Draft, market: str, member: str, before: Membership, after: Membership
+    claimed: DeferredContext, market: str, member: str, before: Membership, after: Membership
 ) -> Iterator[int]:
     """Yield each time from which a member newly holds a point whose last holder was another."""
     gained = [step for step in _list_steps(before, after) if not _holds(before, *step)]
     for point, time_s in gained:
-        # The witness ignores the rank in a pseudonym, so another rank is no other metering point.
-        identity = point.rpartition("-")[2]
-        holders = [
-            (term.since_s, owner_of(key))
-            for key in earlier.group(f"membership/{market}")
-            for term in earlier.require(key, Membership).participations
-            if term.since_s <= time_s and term.meter.rpartition("-")[2] == identity
-        ]
+        terms = _index_holders(claimed, market).get(_get_identity(point), ())
+        holders = [(since_s, holder) for since_s, holder in terms if since_s <= time_s]
         if holders and max(holders)[1] != member:
             yield time_s
+
+
+def _index_holders(claimed: DeferredContext, market: str) -> dict[str, list[tuple[int, str]]]:
+    """Return each point's holders with their first times, as they were before the barrier."""
+    name = f"holders/{market}"
+    holders: dict[str, list[tuple[int, str]]] | None = claimed.cache.get(name)
+    if holders is None:
+        holders = claimed.cache[name] = defaultdict(list)
+        earlier = claimed.draft.state.draft(claimed.draft.phase)
+        for key in earlier.group(f"membership/{market}"):
+            for term in earlier.require(key, Membership).participations:
+                holders[_get_identity(term.meter)].append((term.since_s, owner_of(key)))
+    return holders
+
+
+def _get_identity(point: str) -> str:
+    # The witness ignores the rank in a pseudonym, so another rank is no other metering point.
+    return point.rpartition("-")[2]
 
 
 def _list_steps(before: Membership, after: Membership) -> list[tuple[str, int]]:

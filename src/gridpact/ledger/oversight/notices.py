@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from gridpact.core.codec import tagged_hash
 from gridpact.core.model import Verdict
 from gridpact.core.units import INT64_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR, floor_divide
-from gridpact.ledger.days.memberships import apply_membership
+from gridpact.ledger.days.memberships import NO_MEMBERSHIP, apply_membership
 from gridpact.ledger.days.readings import report_day, report_marked_day
 from gridpact.ledger.days.types import (
     DayEnergy,
@@ -57,7 +57,6 @@ MEMBER_SHARE = 5
 _DAYS_MAX = (date.max - date(1970, 1, 1)).days
 _PRICE_KINDS = NoticeKind.OWN_PRICE, NoticeKind.CONTRACT_PRICE
 _NO_NOTICES = Notices(0, [], 0, [])
-_NO_MEMBERSHIP = Membership([], [], [])
 
 
 def has_oversight(rules: Rules, state: StateReader) -> bool:
@@ -147,9 +146,9 @@ def apply_membership_and_notify(
     if not draft.state.group(f"membership/{market}"):
         until_s = min(claimed.time_s + FIRST_TABLE_S, INT64_MAX)
         board.store(replace(board.value, first_table_until_s=until_s))
-    before = earlier.get(membership_key(member, market), Membership) or _NO_MEMBERSHIP
+    before = earlier.get(membership_key(member, market), Membership) or NO_MEMBERSHIP
     changed_s = _find_first_change_s(before, payload)
-    if before is not _NO_MEMBERSHIP and payload.participations:
+    if before is not NO_MEMBERSHIP and payload.participations:
         void_restored_checks(draft, body, before, _list_days(changed_s, claimed.time_s))
     has_all_notices = rules_version(claimed.rules, draft) >= ALL_NOTICES_SINCE
     # Own prices replace the agreed ones, so even those of the first member table are reported.
@@ -159,7 +158,7 @@ def apply_membership_and_notify(
     if claimed.time_s < board.value.first_table_until_s:
         return verdict
     for time_s in (
-        list_handovers(earlier, market, member, before, payload) if has_all_notices else ()
+        list_handovers(claimed, market, member, before, payload) if has_all_notices else ()
     ):
         board.add(NoticeKind.NEW_HOLDER, member, _format_time(time_s))
     unused = earlier.get(new_points_key(member), NewPoints) or NewPoints([])
@@ -195,7 +194,7 @@ def _list_points(membership: Membership) -> set[str]:
 
 def may_be_producer(state: StateReader, market: str, member: str, time_s: int) -> bool:
     """Return whether a member still has a metering point that is neither new nor a consumer."""
-    membership = state.get(membership_key(member, market), Membership) or _NO_MEMBERSHIP
+    membership = state.get(membership_key(member, market), Membership) or NO_MEMBERSHIP
     new = state.get(new_points_key(member), NewPoints) or NewPoints([])
     # A later end could be entered and undone without a notice.
     terms = (term for term in membership.participations if term.until_s >= _find_past_s(time_s))

@@ -138,6 +138,8 @@ class DeferredContext:
     """Nonce of the deferred transaction."""
     time_s: int = 0
     """Header time of the barrier's block. The limit on bookings and grid limits use it."""
+    cache: dict[str, Any] = field(default_factory=dict)
+    """Indexes that consecutive effects of one transaction type share, and must keep up to date."""
 
 
 BeforeFinal = Callable[[Draft, Rules, Market, range], None]
@@ -286,8 +288,8 @@ class Mechanism:
     """Settles the amounts that are due per billing day."""
     problems: Callable[[Market], list[str]] = lambda _: []
     """Returns the validation errors of a market's parameters."""
-    membership_problems: Callable[[Draft, Market], list[str]] | None = None
-    """Returns the errors in all members' terms, if the mechanism divides energy by them."""
+    has_plant_shares: Callable[[Market], bool] | None = None
+    """Returns whether members' shares name a plant, if the mechanism divides energy by shares."""
     audit: Callable[[State, Iterable[str]], list[str]] = lambda *_: []
     """Returns the violations of the mechanism's invariants, given the keys changed by a block."""
     any_tariff: Callable[[Market], bool] = lambda _: False

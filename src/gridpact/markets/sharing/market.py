@@ -21,7 +21,7 @@ from gridpact.ledger.settlement.sharing import exchange_lines, shared_id
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.days.balance import unbalanced_days
 from gridpact.markets.sharing.days.handlers import DAY_KINDS, DAY_LEAVES
-from gridpact.markets.sharing.days.participation import membership_problems
+from gridpact.markets.sharing.days.participation import has_plant_shares
 from gridpact.markets.sharing.rules import (
     MIDDLE,
     SharingRules,
@@ -87,7 +87,7 @@ SHARING = Mechanism(
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,
     problems=market_problems,
-    membership_problems=membership_problems,
+    has_plant_shares=has_plant_shares,
     audit=unbalanced_days,
     any_tariff=lambda _: True,
     kinds=DAY_KINDS,

@@ -15,7 +15,7 @@ from msgspec import Meta
 from gridpact.core.codec import Wire
 from gridpact.core.text.translation import Message, Plain
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.ledger.days.memberships import has_overlap
+from gridpact.ledger.days.membership_index import has_overlap
 from gridpact.ledger.days.types import Participation, Share
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.supply.types import WHOLE_PPM

@@ -14,7 +14,6 @@ from gridpact.markets.sharing.rules import (
     MIDDLE,
     SharingKey,
     SharingRules,
-    rule_problems,
     sharing_rules,
 )
 
@@ -57,6 +56,6 @@ def terms_of(draft: Draft, key: SharingKey, market: Market) -> SharingRules:
     )
 
 
-def membership_problems(draft: Draft, market: Market) -> list[str]:
-    """Return the inconsistencies between members' participations and shares and the sharing key."""
-    return list(map(str, rule_problems(terms_of(draft, sharing_rules(market).key, market))))
+def has_plant_shares(market: Market) -> bool:
+    """Return whether the sharing key needs members' shares of each plant."""
+    return sharing_rules(market).key is SharingKey.PAIRS
