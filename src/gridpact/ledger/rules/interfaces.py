@@ -26,7 +26,7 @@ from gridpact.ledger.settlement.readings import metered_net_wh
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import Board, Delivery
 
-RULES_VERSION = 9
+RULES_VERSION = 10
 """Latest version of the rules, which determines the available transactions and mechanisms."""
 SIMULATION_RULES = 5
 """Version that a scenario's chain starts with, unless it needs a later rule."""
