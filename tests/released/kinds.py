@@ -184,4 +184,5 @@ LEDGERS = {
     "oversight": World(WORLDS["confirm_readings"], has_bare_barrier=True),
     "cancelled-move": World(cancel_move, has_bare_barrier=True),
     "renamed-points": World(rename_points),
+    "fuels": World(WORLDS["fuel"]),
 }

@@ -19,6 +19,7 @@ from tests.support.chain_harness import CHAIN_BODIES, VALIDATORS
 from tests.support.community_cases import COMMUNITY_BODIES, COMMUNITY_VALUES
 from tests.support.election_cases import ELECTION_BODIES, ELECTION_VALUES
 from tests.support.erasure_cases import ERASURE_BODIES, ERASURE_VALUES
+from tests.support.fuel_cases import FUEL_BODIES, FUEL_VALUES
 from tests.support.goods_cases import GOODS_VALUES
 from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.grid_cases import GRID_BODIES, GRID_VALUES
@@ -460,6 +461,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **OVERSIGHT_BODIES,
     **SUCCESSION_BODIES,
     **MOVE_BODIES,
+    **FUEL_BODIES,
     **SUPPLY_BODIES,
     Kind.BARRIER: (Barrier(12), None),
     Kind.CONTRACT: (ContractBody("bi", SLOT, TIME_MS), SignedTerms(AGREED, bytes(64))),
@@ -793,6 +795,8 @@ for stored in (
 ):
     case(stored)
 for stored in (*SUCCESSION_VALUES, *MOVE_VALUES, *SUPPLY_VALUES, *LIMIT_VALUES, *OVERSIGHT_VALUES):
+    case(stored)
+for stored in FUEL_VALUES:
     case(stored)
 case(Claim(Kind.DEPOSIT, TIME_MS, encode(Deposit("ann", TIME_MS)), encode(MoneyPayload(1, ""))))
 case(Endorsement([[b"val-1", encode(MovePhase("lv1", 7, Phase.CLOSED, SLOT, 1, SLOT))]]))

@@ -19,6 +19,7 @@ from tests.support import (
     community_cases,
     election_cases,
     erasure_cases,
+    fuel_cases,
     goods_cases,
     governance_cases,
     grid_cases,
@@ -822,9 +823,11 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("order_batch", order_batches()),
     *((kind.name.lower(), rows(row(kind))) for kind, rows in price_cases.ROWS.items()),
     *((k.name.lower(), move_cases.list_rows(k, row(k))) for k in move_cases.MOVE_BODIES),
+    *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in fuel_cases.ROWS.items()),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
+BY_KIND += (fuel_cases,)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
@@ -895,6 +898,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     elsewhere |= {Verdict.CHAIN_FROZEN, Verdict.IMPORT_PENDING}  # tests/unit/ledger/succession
     elsewhere.add(Verdict.CHAIN_PAUSED)
+    elsewhere.add(Verdict.CARBON_DAY_CLOSED)  # carbon/test_fuels.py
     elsewhere.add(Verdict.APPROVAL_MISSING)  # tests/unit/ledger/limits
     elsewhere.add(Verdict.TOO_MANY_ANCHORS)  # anchoring/test_communities.py
     elsewhere.add(Verdict.READINGS_UNCONFIRMED)  # tests/unit/ledger/oversight

@@ -117,6 +117,13 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
                 "The registered power of {member} was restricted, which limits its offers",
                 member=member,
             )
+        case NoticeKind.CHANGED_FUEL:
+            return Message(
+                "The fuel of the plant of {member} was changed from {day} on, which changes its "
+                "certificates and its neighbours' carbon",
+                member=member,
+                day=date.fromisoformat(notice.day),
+            )
         case NoticeKind.FIRST_PRICES:
             return Message(
                 "The office has recorded the first prices without a vote. {prices}",

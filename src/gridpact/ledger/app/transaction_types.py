@@ -36,6 +36,7 @@ from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.limits.approvals import LIMIT_KINDS, LIMIT_LEAVES
 from gridpact.ledger.oversight import confirmations, power
 from gridpact.ledger.oversight.contract_prices import OVERSEEN_SUPPLY_KINDS
+from gridpact.ledger.oversight.fuels import apply_fuel_and_notify
 from gridpact.ledger.oversight.transactions import OVERSIGHT_KINDS, OVERSIGHT_LEAVES
 from gridpact.ledger.rules import (
     cancellation,
@@ -208,7 +209,7 @@ CORE_KINDS: dict[int, KindRule] = {
     Kind.FUEL: KindRule(
         Role.OPERATOR,
         fuels.set_fuel,
-        effect=fuels.apply_fuel,
+        effect=apply_fuel_and_notify,
         rank=65,  # after registrations, and after allocations that were computed without it
         since=fuels.FUELS_SINCE,
     ),

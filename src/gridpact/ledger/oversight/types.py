@@ -86,6 +86,8 @@ class NoticeKind(IntEnum):
     OWN_PRICE = 9
     NEW_HOLDER = 10
     CONTRACT_PRICE = 11
+    # Rules 10 have added the following one.
+    CHANGED_FUEL = 12
 
 
 class Notice(Wire, frozen=True):

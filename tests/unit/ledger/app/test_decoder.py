@@ -22,6 +22,7 @@ from tests.support.chain_harness import CHAIN_BODIES
 from tests.support.community_cases import COMMUNITY_BODIES
 from tests.support.election_cases import ELECTION_BODIES
 from tests.support.erasure_cases import ERASURE_BODIES
+from tests.support.fuel_cases import FUEL_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
 from tests.support.grid_cases import GRID_BODIES
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_with
@@ -231,6 +232,7 @@ def bodies() -> dict[Kind, Wire]:
         *(bench.write("ann", kind, *written) for kind, written in LIMIT_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUCCESSION_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in MOVE_BODIES.items()),
+        *(bench.write("ann", kind, *written) for kind, written in FUEL_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in ERASURE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUPPLY_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in CHAIN_BODIES.items()),

@@ -23,6 +23,7 @@ from tests.support.chain_harness import CHAIN_BODIES
 from tests.support.community_cases import COMMUNITY_BODIES
 from tests.support.election_cases import ELECTION_BODIES
 from tests.support.erasure_cases import ERASURE_BODIES
+from tests.support.fuel_cases import FUEL_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
 from tests.support.grid_cases import GRID_BODIES
 from tests.support.ledger_harness import (
@@ -179,6 +180,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.CARBON_REPORT: {Role.VALIDATOR},
     Kind.UNIT_LIMITS: {Role.OPERATOR},
     Kind.RATING: {Role.OPERATOR},
+    Kind.FUEL: {Role.OPERATOR},
+    Kind.INTENSITIES: {Role.OPERATOR},
     Kind.METER_SERVICE: {Role.OPERATOR},
     Kind.REPLACE_METER: {Role.OPERATOR},
     Kind.REQUEST_KEY: {Role.OPERATOR, Role.VALIDATOR, Role.MEMBER},
@@ -211,7 +214,7 @@ MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
-WRITTEN |= GRID_BODIES | MOVE_BODIES
+WRITTEN |= GRID_BODIES | MOVE_BODIES | FUEL_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
 WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES | ELECTION_BODIES
 WRITTEN |= PARENT_BODIES | OVERSIGHT_BODIES

@@ -23,6 +23,7 @@ from tests.support.timetables import TERMS
 
 from gridpact.core.model import Bill, Role, Verdict
 from gridpact.ledger.accounts import money
+from gridpact.ledger.carbon.fuels import Fuel, SetFuel
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
 from gridpact.ledger.days.types import (
     Charge,
@@ -345,6 +346,16 @@ def test_a_lower_rating_is_reported_after_the_first_member_table(before_w, after
     bench.import_file(FILE)
     rate(bench, "sun", after_w)
     assert summarize(bench) == [(NoticeKind.LOWERED_POWER, "sun", "")] * count
+
+
+def test_a_changed_fuel_is_reported_after_the_first_member_table():
+    bench, body = WitnessBench(), SetFuel("sun", 0)
+    assert bench.apply(Kind.FUEL, body, Fuel(DAY, "gas", 490_000)) == OK
+    bench.import_file(FILE)
+    assert bench.apply(Kind.FUEL, body, Fuel("2023-12-01", "gas", 490_000)) == OK
+    assert summarize(bench) == []
+    assert bench.apply(Kind.FUEL, body, Fuel("2023-12-02", "", 0)) == OK
+    assert summarize(bench) == [(NoticeKind.CHANGED_FUEL, "sun", "2023-12-02")]
 
 
 def test_a_device_that_limits_a_producer_without_a_rating_is_reported(bench):

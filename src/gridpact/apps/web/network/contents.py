@@ -59,7 +59,7 @@ _CATEGORIES = (
         Message("Carbon"),
         (
             "MEMBER_CARBON SLOT_CARBON CARBON_REPORT TRACE_REQUEST TRACE_PACKAGE TRACE_RESULT "
-            "TRACE_JUDGEMENT TRACE_RATES"
+            "TRACE_JUDGEMENT TRACE_RATES FUEL INTENSITIES"
         ),
     ),
     (Message("Grid limits and paths"), "GRID_RULES GRID_LIMITS ROUTES PATHS"),

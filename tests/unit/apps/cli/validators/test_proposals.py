@@ -16,6 +16,7 @@ from gridpact.community.governance.summaries import summarize_proposals
 from gridpact.community.office import Office
 from gridpact.core.model import Party, Role
 from gridpact.ledger.governance.types import Propose, Vote
+from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
 from gridpact.node.client.submission import send
@@ -23,6 +24,7 @@ from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.operations.view import read_ledger
 
+NEXT = RULES_VERSION + 1
 DEPUTY_KEY = SigningKey(b"d" * 32).public.hex()
 
 
@@ -187,8 +189,8 @@ def folder(tmp_path_factory):
         ("--no-deputy", "No deputy is named"),
         ("--hand-over", "No deputy is named"),
         ("--remove validator-4", "gridpact manual moving"),
-        ("--rules 10", "rules up to version 9, not 10"),
-        ("--rules 6", "only rules 10 can follow"),
+        (f"--rules {NEXT}", f"rules up to version {RULES_VERSION}, not {NEXT}"),
+        ("--rules 6", f"only rules {NEXT} can follow"),
     ],
 )
 def test_a_wrong_proposal_is_explained_and_not_sent(folder, options, message):
