@@ -13,6 +13,7 @@ from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.energy.metering.detection.vocabulary import UNIT_NAMES
 from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.numbers import NumberReader
 from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, find_dropouts, register_in
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.rows import TextColumn
     from gridpact.energy.metering.timeline import Timeline, Track
 
-UNIT_NAMES = {"wh": "Wh", "kwh": "kWh", "mwh": "MWh", "w": "W", "kw": "kW"}
 _PREFIXES = {"w": 1, "k": 10**3, "m": 10**6}
 _UNKNOWN_CODE = 255
 ALWAYS = (0, 2**62)

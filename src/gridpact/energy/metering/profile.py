@@ -120,7 +120,7 @@ class ColumnRule(_Section, frozen=True):
     """`import` or `export` at the connection; `net` for import minus export; `load` or `generation`
     behind the meter; `allocated` for the import that the grid operator allocated, and `residual`
     or `surplus` for the import or export that remains after sharing."""
-    unit: Literal["wh", "kwh", "mwh", "w", "kw"] | None = None
+    unit: Literal["wh", "kwh", "mwh", "w", "kw", "mw"] | None = None
     """Unit of energy, or of mean power. If omitted, the file must state it."""
     values: Literal["interval", "total"] = "interval"
     """`total` marks a cumulative register, whose differences are the energy."""

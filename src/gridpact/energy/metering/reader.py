@@ -15,13 +15,13 @@ from gridpact.core.text.translation import Message, Plain, join_messages, verbat
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import matches, recognise
-from gridpact.energy.metering.channels import UNIT_NAMES
 from gridpact.energy.metering.detection.answer_scope import limit_answers, select_options
 from gridpact.energy.metering.detection.proposal import SENDER, build_question, propose
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.repetition import join_tables, names_its_meters
 from gridpact.energy.metering.detection.roles import OUTGOING
 from gridpact.energy.metering.detection.units import contradicts_stated_unit
+from gridpact.energy.metering.detection.vocabulary import UNIT_NAMES
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.messages.assembly import read_messages
 from gridpact.energy.metering.messages.files import is_message_file, read_contents
@@ -198,7 +198,9 @@ def _offer_answers(table: Table, options: ReadOptions, question: UndecidedError)
 
 
 def _find_profile(table: Table, options: ReadOptions) -> _Choice:
-    known = recognise(table, options)
+    # A bundled profile describes households, and would reject a station's negative values.
+    is_recognisable = options.signed_meters is None or "profile" in options.settings
+    known = recognise(table, options) if is_recognisable else None
     if known is None:
         keys = options.settings.keys() - POLICY_KEYS
         return _Choice(propose(table, options), "chosen" if keys else "detected", is_proposed=True)

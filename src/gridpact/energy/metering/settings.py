@@ -12,7 +12,7 @@ from gridpact.core.model import DataPolicy, Repeats
 from gridpact.core.text.translation import Message
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.catalogue import matches
-from gridpact.energy.metering.channels import UNIT_NAMES
+from gridpact.energy.metering.detection.vocabulary import UNIT_NAMES
 from gridpact.energy.metering.profile import ColumnRule, Role
 from gridpact.energy.tables.calendar import parse_zone
 

@@ -69,6 +69,9 @@ class ReadOptions:
     """Whether a file's own zone raises a question, or just applies if its profile has none."""
     file_settings: Mapping[str, Mapping[str, str]] | None = None
     """Further settings by the pattern of a table's name; None if the caller accepts none."""
+    signed_meters: Collection[str] | None = None
+    """Names of a grid operator's meters, whose columns are signed and may be in MW; None for the
+    meters of households."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

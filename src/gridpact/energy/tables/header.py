@@ -16,7 +16,9 @@ if TYPE_CHECKING:
 HEAD_ROWS = 100
 """Number of rows inspected to detect a file's format."""
 UNIT_WORDS = {"kwh", "wh", "kw", "w", "date", "time", "datetime", "datum", "zeit", "utc", "-"}
-_OTHER_UNIT = re.compile(r"mwh|%|°c|v|a|hz|k?va(?:rh?)?|(?:dd|mm|yyyy|jjjj|tt|hh)[dmyjths ./:-]+")
+_OTHER_UNIT = re.compile(
+    r"mwh?|%|°c|v|a|hz|k?va(?:rh?)?|mvar|(?:dd|mm|yyyy|jjjj|tt|hh)[dmyjths ./:-]+"
+)
 """Further cells of a row of units: other quantities, and the pattern of the dates."""
 NOTES = re.compile(r"notes?|comments?|remarks?|bemerkung(?:en)?|kommentar|BZN\|.+", re.IGNORECASE)
 """Names of a last column that rows may omit. ENTSO-E ends its header with the bidding zone."""

@@ -17,6 +17,7 @@ from gridpact.energy.metering.detection.daylight_saving import choose_clock
 from gridpact.energy.metering.detection.grouping import list_name_patterns
 from gridpact.energy.metering.detection.layout import find_layout, find_quality_codes
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.detection.signed_meters import assign_signed_roles, name_columns
 from gridpact.energy.metering.detection.time_axis import choose_time_format, read_time_axis
 from gridpact.energy.metering.detection.units import infer_units, read_units, wh_per_unit
 from gridpact.energy.metering.profile import (
@@ -119,25 +120,15 @@ def _estimate_totals(
 def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     settings = options.settings
     axis = read_time_axis(table, settings, options.time_zone)
+    if options.signed_meters is not None:
+        options = name_columns(table, axis, options)
     layout = find_layout(table, axis, options)
     channels = read_channels(axis, layout, parse_zone(options.time_zone))
-    read_units(table, channels, settings)
-    roles.read_names(channels, layout, options)
-    redundancy.discard_parts(channels)
-    redundancy.discard_power_beside_energy(channels)
-    if not (options.meter_of or "households" in settings or roles.names_both_directions(channels)):
-        check_appliances(channels)
-    redundancy.resolve_registers(channels, axis.interval_s, settings)
-    redundancy.discard_solar_sums(channels)
-    if roles.names_both_directions(channels):
-        # One question settles an inverter's batteries and wallboxes, which would each need several.
-        roles.check_owners(table, channels, options)
-    needs_file_name = roles.find_directions(table, channels, options)
-    redundancy.discard_sums(channels, options)
-    roles.join_home(channels, options)
-    roles.check_owners(table, channels, options)
-    roles.check_home(channels, options)
-    redundancy.check_addends(channels)
+    needs_file_name = False
+    if options.signed_meters is None:
+        needs_file_name = _assign_household_roles(table, channels, layout, axis.interval_s, options)
+    else:
+        assign_signed_roles(table, channels, layout, options)
     used = roles.in_use(channels)
     if not used:
         message = Message(
@@ -145,7 +136,8 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
         )
         remedy = "if one does, add --set 'columns.NAME=import', or else leave the file out"
         raise reject(table, verbatim(f"{message}; {remedy}").in_browser(message))
-    infer_units(table, channels, axis.interval_s, settings)
+    if options.signed_meters is None:
+        infer_units(table, channels, axis.interval_s, settings)
     registers = all(channel.is_register for channel in used)
     # The profile must not fit a later file whose title or name states another direction or unit.
     titles = [cell for cell in table.preamble if words.role_in(cell) or words.units_in(cell)]
@@ -178,6 +170,31 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
         decimal=layout.decimal,
     )
     return _Proposal(profile, *_sum_energy(used, axis.interval_s))
+
+
+def _assign_household_roles(
+    table: Table, channels: Sequence[Channel], layout: Layout, interval_s: int, options: ReadOptions
+) -> bool:
+    """Give each channel its owner and role; return whether a role comes from the file's name."""
+    settings = options.settings
+    read_units(table, channels, settings)
+    roles.read_names(channels, layout, options)
+    redundancy.discard_parts(channels)
+    redundancy.discard_power_beside_energy(channels)
+    if not (options.meter_of or "households" in settings or roles.names_both_directions(channels)):
+        check_appliances(channels)
+    redundancy.resolve_registers(channels, interval_s, settings)
+    redundancy.discard_solar_sums(channels)
+    if roles.names_both_directions(channels):
+        # One question settles an inverter's batteries and wallboxes, which would each need several.
+        roles.check_owners(table, channels, options)
+    needs_file_name = roles.find_directions(table, channels, options)
+    redundancy.discard_sums(channels, options)
+    roles.join_home(channels, options)
+    roles.check_owners(table, channels, options)
+    roles.check_home(channels, options)
+    redundancy.check_addends(channels)
+    return needs_file_name
 
 
 def _write_rule(table: Table, layout: Layout, channel: Channel) -> ColumnRule:

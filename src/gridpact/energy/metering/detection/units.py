@@ -31,13 +31,13 @@ HOUSEHOLD_WH_A_DAY = (1_000, 100_000)
 only one of Wh and kWh fits a file."""
 _POINT_ID = re.compile(r"[0-9]{11}")
 _MEGAWATT = re.compile(r"[\[(]mw[\])]|(?:^|_|in )mw$", re.IGNORECASE)
-_SYMBOLS: dict[words.Unit, str] = {"kwh": "kWh", "wh": "Wh", "mwh": "MWh", "kw": "kW", "w": "W"}
 
 
 def wh_per_unit(unit: words.Unit, interval_s: int) -> float:
     """Return the factor that converts a value in this unit to the Wh of one interval."""
     hours = interval_s / SECONDS_PER_HOUR
-    return {"wh": 1, "kwh": 1e3, "mwh": 1e6, "w": hours, "kw": 1e3 * hours}[unit]
+    factors = {"wh": 1, "kwh": 1e3, "mwh": 1e6, "w": hours, "kw": 1e3 * hours, "mw": 1e6 * hours}
+    return factors[unit]
 
 
 def read_units(table: Table, channels: Sequence[Channel], settings: Mapping[str, str]) -> None:
@@ -49,7 +49,9 @@ def read_units(table: Table, channels: Sequence[Channel], settings: Mapping[str,
         sources = ([settings.get("unit", "")], channel.where.values(), header[:1], header, cells)
         units = next(filter(None, (words.units_in(*texts) for texts in sources)), above)
         channel.unit = next(iter(units)) if len(units) == 1 else None
-        if channel.unit in {"w", "kw"} and channel.trend != "constant":
+        if settings.get("unit") == "mw":  # In a household's file, only the user can say so.
+            channel.unit = "mw"
+        if channel.unit in {"w", "kw", "mw"} and channel.trend != "constant":
             channel.trend = "varying"  # Power cannot be a register, however steadily it rises.
 
 
@@ -82,7 +84,9 @@ def infer_units(
     used = in_use(channels)
     _check_stated_units([channel for channel in used if channel.unit], interval_s)
     unknown = [channel for channel in used if channel.unit is None]
-    if megawatts := [channel for channel in unknown if _MEGAWATT.search(channel.text)]:
+    megawatts = [channel for channel in unknown if _MEGAWATT.search(channel.text)]
+    megawatts += [c for c in used if table.units.get(c.column, "").strip("[]()").lower() == "mw"]
+    if megawatts:
         message = Message("{columns} is in MW; convert it to kW", columns=list_names(megawatts))
         raise reject(table, message)
     # Inverters list mean power under names such as "Netzbezug", beside one that says "Leistung".
@@ -102,11 +106,12 @@ def infer_units(
             channel.unit = unit
 
 
-def _ask_unit(question: Message, *units: words.Unit) -> UndecidedError:
+def ask_unit(question: Message, *units: words.Unit) -> UndecidedError:
+    """Return the error that offers these units as answers."""
     return UndecidedError(
         question,
         {
-            Message("{unit}", context="answer about a file's unit", unit=_SYMBOLS[unit]): {
+            Message("{unit}", context="answer about a file's unit", unit=words.UNIT_NAMES[unit]): {
                 "unit": unit
             }
             for unit in units
@@ -125,12 +130,12 @@ def _check_stated_units(channels: Sequence[Channel], interval_s: int) -> None:
     daily = [daily_amount(channel, interval_s) for channel in active]
     if units == {"wh"} and max(daily) < LEAST_WH_A_DAY:
         question = Message("{columns} is too small for Wh", columns=list_names(active))
-        raise _ask_unit(question, "kwh", "wh")
+        raise ask_unit(question, "kwh", "wh")
     if units == {"kwh"} and _are_whole(active) and min(daily) >= HOUSEHOLD_WH_A_DAY[0]:
         question = Message(
             "{columns} is too large for a household's kWh", columns=list_names(active)
         )
-        raise _ask_unit(question, "wh", "kwh")
+        raise ask_unit(question, "wh", "kwh")
 
 
 def _list_candidates(
@@ -173,5 +178,5 @@ def _infer_unit(
         fitting = []
     if len(fitting) != 1 or fitting[0] not in candidates[:2]:
         question = Message("the unit of {columns} is not stated", columns=list_names(channels))
-        raise _ask_unit(question, *(fitting if len(fitting) > 1 else candidates))
+        raise ask_unit(question, *(fitting if len(fitting) > 1 else candidates))
     return fitting[0]

@@ -9,7 +9,8 @@ from unicodedata import normalize
 
 from gridpact.energy.metering.profile import Role
 
-Unit = Literal["wh", "kwh", "mwh", "w", "kw"]
+Unit = Literal["wh", "kwh", "mwh", "w", "kw", "mw"]
+UNIT_NAMES = {"wh": "Wh", "kwh": "kWh", "mwh": "MWh", "w": "W", "kw": "kW", "mw": "MW"}
 Quality = Literal["measured", "substitute", "provisional", "missing"]
 _HUMP = re.compile(r"(?<=[a-z]{2})(?=[A-Z][a-z])")
 
