@@ -46,7 +46,12 @@ class Output(msgspec.Struct, frozen=True):
 
 @contextmanager
 def replace_output(
-    target: Path, command: str, *, folders: Collection[str] = (), unlisted: Iterable[str] = ()
+    target: Path,
+    command: str,
+    *,
+    folders: Collection[str] = (),
+    unlisted: Iterable[str] = (),
+    is_served: bool = False,
 ) -> Iterator[Path]:
     """Yield a temporary folder whose files replace the command's earlier output in `target`.
 
@@ -56,6 +61,8 @@ def replace_output(
         folders: glob patterns of the new folders that are valid only as a whole, such as a ledger.
         unlisted: paths that a release before 0.4 may have written. They are moved to `KEPT` if the
             list has nothing of this command.
+        is_served: whether others fetch the files one by one at any time. Each file is then replaced
+            in one step and is never absent, but old and new files mix for a moment.
 
     Raises:
         StoreError: the write failed.
@@ -74,7 +81,7 @@ def replace_output(
         }
         try:
             if place.exists():
-                _exchange_outputs(aside, place, command, new, unlisted)
+                _exchange_outputs(aside, place, command, new, unlisted, is_served=is_served)
             else:
                 _write_file_list(aside, new)
                 aside.rename(place)
@@ -128,7 +135,13 @@ def record_outputs(folder: Path, command: str, paths: Iterable[Path]) -> None:
 
 
 def _exchange_outputs(
-    aside: Path, target: Path, command: str, new: Mapping[str, Output], unlisted: Iterable[str]
+    aside: Path,
+    target: Path,
+    command: str,
+    new: Mapping[str, Output],
+    unlisted: Iterable[str],
+    *,
+    is_served: bool,
 ) -> None:
     """Remove the earlier output, and then move the new one in, so that the two never mix."""
     listed = read_file_list(target)
@@ -143,12 +156,16 @@ def _exchange_outputs(
         for name, old in reversed(earlier.items())
         if is_unchanged(target, name, old) or is_unchanged(target, name, new.get(name, Output("")))
     ]
+    overwritten = set(obsolete).intersection(new) if is_served else set()
     for name in obsolete:
-        (target / name).rename(beside(aside / "output", OLD))  # It is deleted with `aside`.
+        if name not in overwritten:
+            (target / name).rename(beside(aside / "output", OLD))  # It is deleted with `aside`.
     doubtful = [
         name
         for name, old in earlier.items()
-        if _is_inside(target, name) and (not old.sha256 or (target / name).is_dir())
+        if name not in overwritten
+        and _is_inside(target, name)
+        and (not old.sha256 or (target / name).is_dir())
     ]
     for name in doubtful:
         _move_to_free_name(target / name, target / KEPT / name)
@@ -161,6 +178,9 @@ def _exchange_outputs(
     others = {name: output for name, output in listed.items() if name not in earlier}
     _write_file_list(target, {**others, **new})
     for name in new:
+        if name in overwritten:
+            (aside / name).replace(target / name)
+            continue
         _clear_path(target, Path(name))
         (target / name).parent.mkdir(parents=True, exist_ok=True)
         (aside / name).rename(target / name)
