@@ -6,7 +6,7 @@ total of a balanced three-phase system.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
@@ -140,6 +140,8 @@ class ExternalGrid:
     rx_ratio: float
     """R/X ratio of the internal impedance."""
     in_service: bool
+    name: str = field(default="", compare=False)
+    """Name in the source file; may be empty or duplicated."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -280,6 +280,7 @@ def external_grid_of(row: Row, external_grid_id: str, bus: str) -> ExternalGrid:
         short_circuit_mva=row.number("short_circuit_mva", math.inf, low=POSITIVE, high=math.inf),
         rx_ratio=row.number("rx_ratio", 0.1, low=0),
         in_service=row.flag("in_service", default=True),
+        name=row.text("name", ""),
     )
 
 

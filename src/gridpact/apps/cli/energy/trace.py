@@ -10,6 +10,7 @@ import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, progress_bar
+from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
     from gridpact.energy.carbon.io.flow_series import FlowSeries
@@ -43,13 +44,33 @@ def trace(
     ] = None,
     imports: Annotated[
         Path | None,
-        typer.Option(help="Carbon intensity of grid imports over time (CSV): start,mg_per_kwh."),
+        typer.Option(
+            help="Carbon intensity of grid imports over time: a published series with the unit in "
+            "its header, or start,mg_per_kwh."
+        ),
     ] = None,
     injections: Annotated[
         Path | None,
         typer.Option(
             help="Load and generation per bus over time (CSV): "
-            "start,bus,load_mw,load_mvar,generated_mw."
+            "start,bus,load_mw,load_mvar,generated_mw. With --stations: an export of your meters, "
+            "or a folder of exports."
+        ),
+    ] = None,
+    stations: Annotated[
+        Path | None,
+        typer.Option(
+            help="Table of a grid operator's stations: station,bus,annual_mwh,pv_kw,technology. "
+            "Stations without a meter are estimated."
+        ),
+    ] = None,
+    settings: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--set",
+            metavar="KEY=VALUE",
+            help="With --stations: a detail that the meters' export does not state, such as "
+            "unit=mw or time_zone=UTC. Repeatable.",
         ),
     ] = None,
     at: Annotated[
@@ -67,11 +88,17 @@ def trace(
     ] = None,
     out: Annotated[
         Path | None,
-        typer.Option(help="Folder for CSV tables of buses, loads, sources and branches."),
+        typer.Option(
+            help="Folder for CSV tables of buses, loads, sources and branches; with --stations, "
+            "for each station's file."
+        ),
     ] = None,
     plot: Annotated[
         Path | None,
-        typer.Option(help="Folder for an HTML report with time series, a map and the flows."),
+        typer.Option(
+            help="Folder for an HTML report with time series, a map and the flows; with "
+            "--stations, with each station's curve."
+        ),
     ] = None,
     as_json: Json = False,
 ) -> None:
@@ -86,6 +113,21 @@ def trace(
 
     factors = dict(parse_factor(text) for text in factor or [])
     options = parse_read_options(meters, injections, at, hours)
+    if stations is not None:
+        from gridpact.apps.cli.energy.trace_stations import report_stations
+        from gridpact.apps.cli.simulation.init import profile_keys
+        from gridpact.energy.carbon.stations.inputs import load_inputs
+        from gridpact.energy.carbon.stations.tracing import trace_stations
+
+        keys = profile_keys(settings or [])
+        with progress_bar("tracing", quiet=as_json) as report:
+            inputs = load_inputs(file, stations, options, imports, factors, keys)
+            traced = trace_stations(inputs.region, inputs.meters, inputs.import_t_per_mwh, report)
+        report_stations(traced, inputs.notes, out, plot, as_json=as_json)
+        return
+    if settings:
+        message = "describes the meters of --stations; add that option, or leave this one out"
+        raise InputError([Problem("--set", message)])
     import_intensity = None if imports is None else read_import_intensity(imports)
     with progress_bar("tracing", quiet=as_json):
         series = load_flow_series(file, options, Intensities(factors, import_intensity))

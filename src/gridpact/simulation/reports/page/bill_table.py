@@ -6,7 +6,6 @@ from collections.abc import Mapping
 
 from gridpact.core.model import RunResult
 from gridpact.core.text.amounts import (
-    counted,
     energy_text,
     kwh_text,
     money_exact,
@@ -16,7 +15,7 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.reports.estimates import MARK_EXPLAINED, estimates_by_member, mark_estimate
 from gridpact.simulation.reports.export.bill_columns import BILLS
 from gridpact.simulation.reports.names import labels_of
-from gridpact.simulation.reports.page.elements import member_link, saved_table
+from gridpact.simulation.reports.page.elements import member_link, saved_table, search_field
 from gridpact.simulation.reports.totals import (
     Account,
     accounts_of,
@@ -62,7 +61,7 @@ def bills_table(
     return joined(
         tag("p", words),
         tag("p", _notes(result), class_="note"),
-        _search(len(accounts)),
+        search_field("member", len(accounts), "bills-by-member"),
         tag(
             "div",
             tag(
@@ -94,16 +93,6 @@ def bills_table(
             class_="note",
         ),
     )
-
-
-def _search(count: int) -> Html:
-    """Render a hidden search field, which the page's script reveals because it needs JavaScript."""
-    field = Html(
-        '<input type="search" autocomplete="off" spellcheck="false" '
-        'aria-controls="bills-by-member">'
-    )
-    counter = tag("output", "", data_all=counted(count, "member"))
-    return tag("p", tag("label", "Find a member ", field), counter, class_="search", hidden=True)
 
 
 def _notes(result: RunResult) -> str:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from gridpact.core.text.amounts import count_text
+from gridpact.core.text.amounts import count_text, counted
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.reports.export.tables import Table, frame_of, table_csv
 from gridpact.simulation.reports.names import member_name
@@ -135,6 +135,15 @@ def wide_table(
 def _row(headings: Sequence[Heading], row: Sequence[str]) -> Html:
     cells = zip(headings, row, strict=True)
     return tag("tr", *(tag("td", cell, class_=heading.holds or False) for heading, cell in cells))
+
+
+def search_field(noun: str, count: int, table_id: str) -> Html:
+    """Render a hidden search field, which the page's script reveals because it needs JavaScript."""
+    field = Html(
+        f'<input type="search" autocomplete="off" spellcheck="false" aria-controls="{table_id}">'
+    )
+    counter = tag("output", "", data_all=counted(count, noun))
+    return tag("p", tag("label", f"Find a {noun} ", field), counter, class_="search", hidden=True)
 
 
 def rest_note(shown: int, whole: int, where: str = "the exported table has all rows") -> Html:

@@ -1,6 +1,6 @@
 "use strict";
 // Draws the plots in the reader's colours, saves them as pictures, unfolds parts, finds and sorts
-// bills.
+// bills or stations.
 (() => {
   const { figures, colours } = JSON.parse(document.getElementById("page-data").textContent);
   const dark = matchMedia("(prefers-color-scheme: dark)");
@@ -98,7 +98,7 @@
     number: (a, b) => (BigInt(a) < BigInt(b) ? -1 : BigInt(a) > BigInt(b) ? 1 : 0),
     text: (a, b) => (a < b ? -1 : a > b ? 1 : 0),
   };
-  for (const heading of document.querySelectorAll(".bills thead th")) {
+  for (const heading of document.querySelectorAll(".bills thead th[data-order]")) {
     heading.querySelector("button").addEventListener("click", () => {
       const table = heading.closest("table");
       const rising = heading.getAttribute("aria-sort") !== "ascending";
