@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Literal
-
-from gridpact.core.codec import Name, Natural, Quantity, Wire
+from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.model import Verdict
 from gridpact.ledger.carbon.closed_days import is_day_closed
-from gridpact.ledger.kernel import Account, Privacy, account_key
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.fuel_history import FUEL_LEAF as FUEL_LEAF  # noqa: PLC0414
+from gridpact.ledger.rules.fuel_history import Fuel as Fuel  # noqa: PLC0414
+from gridpact.ledger.rules.fuel_history import FuelHistory as FuelHistory  # noqa: PLC0414
+from gridpact.ledger.rules.fuel_history import fuel_key as fuel_key  # noqa: PLC0414
+from gridpact.ledger.rules.fuel_history import get_fuel as get_fuel  # noqa: PLC0414
+from gridpact.ledger.rules.fuel_history import list_fuels as list_fuels  # noqa: PLC0414
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
-from gridpact.ledger.rules.keys import Leaf, of_kind
-from gridpact.ledger.rules.terms import Date, StateReader, is_date
+from gridpact.ledger.rules.terms import is_date
 
 FUELS_SINCE = 10
 """First rules version with fuels and signed import intensities."""
@@ -21,42 +24,6 @@ class SetFuel(Wire, frozen=True):
 
     owner: Name
     submitted_ms: Natural
-
-
-class Fuel(Wire, frozen=True):
-    """The fuel of a member's plant from one day until the first day of its next fuel."""
-
-    first_day: Date
-    technology: Literal["", "gas", "oil", "other"]
-    """Empty if the plant no longer burns a fuel."""
-    mg_per_kwh: Quantity
-    """Emissions per kWh of the plant's output; 0 without a fuel."""
-
-
-class FuelHistory(Wire, frozen=True):
-    """All fuels of a member's plant, in chronological order."""
-
-    fuels: list[Fuel]
-
-
-FUEL_LEAF = Leaf("fuel", FuelHistory, Privacy.OWNED, of_kind)
-
-
-def fuel_key(member: str) -> str:
-    """Return the key of a member's `FuelHistory`; it is absent if the member never had a fuel."""
-    return f"{FUEL_LEAF.name}/{member}"
-
-
-def list_fuels(state: StateReader, member: str) -> list[Fuel]:
-    """Return a member's fuels and returns to none, in chronological order."""
-    history = state.get(fuel_key(member), FuelHistory)
-    return [] if history is None else history.fuels
-
-
-def get_fuel(state: StateReader, member: str, day: str) -> Fuel | None:
-    """Return the fuel of a member's plant on a day, or None if it burns none."""
-    fuel = next((f for f in reversed(list_fuels(state, member)) if f.first_day <= day), None)
-    return fuel if fuel is not None and fuel.technology else None
 
 
 def set_fuel(call: Call, body: SetFuel, fuel: Fuel) -> Verdict:

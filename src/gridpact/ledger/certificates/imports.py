@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from gridpact.core.model.certificates import Device, FinalSlots, MeasuredDay
 from gridpact.ledger.certificates.corrections import elsewhere_wh
-from gridpact.ledger.certificates.devices import LOAD, devices_by_owner
+from gridpact.ledger.certificates.devices import LOAD, devices_by_owner, is_certifiable
 from gridpact.ledger.certificates.keys import final_slots_key, measured_key
 from gridpact.ledger.certificates.measurements import register_of
 from gridpact.ledger.certificates.transactions import OfficialPayload, ReportOfficial
@@ -130,7 +130,7 @@ def _is_new(
 ) -> bool:
     """Return whether a device has output in these slots not yet marked as externally certified."""
     measured = draft.get(measured_key(owner, day), MeasuredDay)
-    return any(
+    return is_certifiable(draft, owner, device, day) and any(
         register.register == register_of(name, device)
         and elsewhere_wh(register, slots) != register.elsewhere_wh
         for register in (measured.registers if measured is not None else ())

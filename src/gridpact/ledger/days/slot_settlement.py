@@ -205,7 +205,7 @@ class RealSettlement:
     def list_sales(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> list[Sale]:
         """Return the sales between members according to the latest readings."""
         _, result = self._settle_latest(draft, market, start_s, slot)
-        sales = sales_of(result.lines, standings(draft, result.lines))
+        sales = sales_of(result.lines, standings(draft, result.lines, slot.tariff.billing_day))
         if self.is_anonymous and draft.rules_version >= PRO_RATA_SINCE:
             return [sale._replace(trade=None) for sale in sales]
         return sales

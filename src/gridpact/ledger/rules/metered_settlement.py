@@ -154,7 +154,7 @@ class MeteredMarket(MeteredSettlement):
         """Return the sales between members according to the latest readings."""
         readings = latest_readings(draft, market, start_s)
         lines = self.divide(draft, market, start_s, slot, readings).lines
-        return sales_of(lines, standings(draft, lines))
+        return sales_of(lines, standings(draft, lines, slot.tariff.billing_day))
 
     def bills(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings

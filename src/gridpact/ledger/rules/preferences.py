@@ -13,6 +13,7 @@ from gridpact.core.model import Role, Verdict
 from gridpact.core.model.certificates import Device
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference, SellerChoice
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
+from gridpact.ledger.rules.fuel_history import get_fuel
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import PREFERENCE, preference_key
 
@@ -53,13 +54,13 @@ def apply_state_preference(
     return Verdict.ACCEPTED
 
 
-def standings(draft: Draft, members: Iterable[str]) -> dict[str, SellerChoice]:
-    """Return the members' pairing criteria; empty if no member has a preference."""
+def standings(draft: Draft, members: Iterable[str], day: str) -> dict[str, SellerChoice]:
+    """Return the members' pairing criteria on a day; empty if no member has a preference."""
     stated = {owner_of(key): draft.require(key, Preference) for key in draft.group(PREFERENCE)}
     if not any(preference.near or preference.green for preference in stated.values()):
         return {}
     devices = ((owner_of(key), draft.require(key, Device)) for key in draft.group("device"))
-    green = green_members(devices)
+    green = {owner for owner in green_members(devices) if get_fuel(draft, owner, day) is None}
     return {
         name: SellerChoice(stated.get(name, NO_PREFERENCE), is_green=name in green)
         for name in members

@@ -50,7 +50,8 @@ def clear_gate(draft: Draft, market: Market, start_s: int, slot: SlotState) -> S
         return msgspec.structs.replace(slot, phase=Phase.CLEARED)
     draft.delete(key)
     sides = {side: _read_orders(draft, market, start_s, side) for side in KEY_PREFIXES}
-    members = standings(draft, (owner for side in sides.values() for owner, _ in side))
+    owners = (owner for side in sides.values() for owner, _ in side)
+    members = standings(draft, owners, slot.tariff.billing_day)
     batch = _match_gate(draft, market, start_s, slot, sides, members)
     for owner, new in batch.contracts.items():
         key = position_key("contracts", owner, market.market, start_s)

@@ -10,12 +10,15 @@ from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, OPERATOR, SLOT, 
 from tests.support.lifecycle_cases import apply, pass_barrier
 
 from gridpact.core.model import AccountMode, CarbonRules, Verdict
-from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.core.model.preferences import NO_PREFERENCE
+from gridpact.ledger.app.transaction_types import LEAVES, rules_of
 from gridpact.ledger.carbon.days import CarbonDay, carbon_day_key
 from gridpact.ledger.carbon.fuels import Fuel, SetFuel, fuel_key, get_fuel, list_fuels
 from gridpact.ledger.carbon.intensities import SetIntensities, intensities_key
+from gridpact.ledger.certificates.imports import Periods, official_energy
 from gridpact.ledger.certificates.keys import zone_day_key
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.preferences import StatePreference, standings
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.ledger.succession.carry_over import select_entries
 
@@ -156,6 +159,8 @@ def test_a_registered_solar_plant_with_a_fuel_earns_no_certificates():
     for request in (bench.issue(700), bench.issue(700, "roof")):
         bench.refuse(request, Verdict.ALREADY_CERTIFIED)
     bench.refuse(bench.official("roof"), Verdict.UNKNOWN_DEVICE)
+    registry = {"roof": Periods([(SLOT, NEXT)])}
+    assert not official_energy(rules_of(bench.genesis), read(bench), registry).reports
     assert bench.entry(zone_day_key("valley", DAY)) is None
 
     assert apply(bench, sign_fuel(bench, "sun", Fuel(TOMORROW, "", 0))) == OK
@@ -163,3 +168,11 @@ def test_a_registered_solar_plant_with_a_fuel_earns_no_certificates():
     bench.end_day(first_s=NEXT)
     assert apply(bench, bench.issue(300, day=TOMORROW)) == OK
     assert bench.held("sun", TOMORROW) == [300]
+
+
+def test_a_plant_with_a_fuel_is_no_green_seller():
+    bench, green = CertificateBench(), replace(NO_PREFERENCE, green=1)
+    assert apply(bench, bench.write("ann", Kind.PREFERENCE, StatePreference("ann", 0), green)) == OK
+    assert apply(bench, sign_fuel(bench, "sun", replace(GAS, first_day=TOMORROW))) == OK
+    sellers = (standings(read(bench), ["sun"], day)["sun"] for day in (DAY, TOMORROW))
+    assert [seller.is_green for seller in sellers] == [True, False]

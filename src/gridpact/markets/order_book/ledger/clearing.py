@@ -94,7 +94,8 @@ def clear_slot(
     if any(sum(order.energy_wh for _, order in side) > ENERGY_TOTAL_MAX for side in (bids, offers)):
         # The total energy would overflow, so the slot clears without trades.
         bids, offers = [], []
-    name, members = book_name(market.market, start_s), standings(draft, escrows)
+    name = book_name(market.market, start_s)
+    members = standings(draft, escrows, slot.tariff.billing_day)
     terms = terms_of(market)
     book_terms = BookTerms(Slot(start_s, market.slot_length_s), slot.tariff, terms.payer)
     demand, supply = (_book(side, name, members, book_terms) for side in (bids, offers))
