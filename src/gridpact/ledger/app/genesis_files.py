@@ -12,7 +12,7 @@ from typing import Any, get_args, get_origin
 
 import msgspec
 
-from gridpact.core.codec import CodecError, Wire, decode, encode, tagged_hash
+from gridpact.core.codec import CodecError, Name, Wire, decode, encode, tagged_hash
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.user_functions import FUNCTION_PREFIX
 from gridpact.ledger.app import genesis3, genesis4, genesis5
@@ -196,7 +196,8 @@ def _item(value: object, kind: Any) -> object:
     structs = [candidate for candidate in (kind, *get_args(kind)) if _is_struct(candidate)]
     if get_origin(kind) is list and structs and isinstance(value, list):
         return [_fields(item, structs[0]) for item in value]
-    if structs:
+    is_name = isinstance(value, str) and Name in get_args(kind)  # such as the terms' region
+    if structs and not is_name:
         return _fields(value, structs[0])
     is_bytes = kind is bytes or bytes in get_args(kind)
     return bytes.fromhex(value) if is_bytes and isinstance(value, str) else value
