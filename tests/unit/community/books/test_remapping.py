@@ -98,7 +98,13 @@ def test_a_stated_direction_replaces_the_entries_of_the_other_one(community, tmp
 
 @pytest.mark.parametrize(
     ("amounts", "direction", "is_unused"),
-    [("+2 -3", "out", True), ("+2 -3", "in", False), ("+2 3", "out", False), ("-2", "out", False)],
+    [
+        ("2 -3", "out", True),
+        ("+2 -3", "out", True),
+        ("+2 -3", "in", False),
+        ("+2 3", "out", False),
+        ("-2", "out", False),
+    ],
 )
 def test_money_received_despite_the_stated_direction_is_asked_about(
     community, tmp_path, amounts, direction, is_unused

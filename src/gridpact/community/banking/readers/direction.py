@@ -70,42 +70,31 @@ def sign_amounts(
     if rows and "card" in layout.roles:
         doubt = Message("Credit card statements often show spending as positive.")
         return _use_answer(amounts, options, ask_for_direction(rows[0].place, doubt))
-    if is_signed:
-        if options.direction == "out":
-            _require_signs(rows, column)
-    elif rows and options.direction:
-        _require_fitting_balance(layout, rows, options)
-        return _apply_direction(amounts, options.direction)
-    elif rows and (question := _question_unsigned(layout, rows, options)):
+    if is_signed or not rows:
+        return list(amounts)
+    if options.direction:
+        return _apply_direction(amounts, _check_against_balance(layout, rows, options))
+    if question := _question_unsigned(layout, rows, options):
         raise question
     return list(amounts)
 
 
-def _require_signs(rows: Sequence[Row], column: int) -> None:
-    """Reject an amount without a sign, which is money in where others have a minus sign."""
-    for row in rows:
-        amount = parse_amount(row.cell(column))
-        if amount and not amount.sign and row.read_cents(column) != 0:
-            reason = Message(
-                "The table has minus signs, so its amounts without a sign are money received."
-            )
-            raise _reject_direction(row.place, reason)
-
-
-def _require_fitting_balance(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> None:
-    """Reject a stated direction in which the table's balance does not move."""
+def _check_against_balance(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> str:
+    """Return the stated direction, unless the table's balance moves against it."""
     opposite = 1 if options.direction == "out" else -1
-    if not options.is_replay and _has_balance(layout, rows, layout.columns("balance"), opposite):
-        reason = Message("The table's balance moves against the direction that you have chosen.")
-        raise _reject_direction(rows[0].place, reason)
-
-
-def _reject_direction(place: str, reason: Message) -> InputError:
+    if not _has_balance(layout, rows, layout.columns("balance"), opposite):
+        return options.direction
+    if options.direction == "out":
+        # Scripts pass the option with every file, and got this result. The import warns of it.
+        return "in"
+    if options.is_replay:
+        return options.direction
+    reason = Message("The table's balance moves against the direction that you have chosen.")
     message = Message(
         "{reason} Change --direction, and import files with different directions one at a time.",
         reason=reason,
-    ).in_browser(reason)
-    return rejection(place, message)
+    )
+    raise rejection(rows[0].place, message.in_browser(reason))
 
 
 def _read_marks(layout: Layout, rows: Sequence[Row], column: int) -> list[int]:

@@ -165,17 +165,22 @@ def test_a_stated_direction_overrides_the_default(text):
 
 
 @pytest.mark.parametrize(
-    ("text", "right", "wrong"),
+    "text",
     [
-        (f"Datum;Betrag|{DAY};1|{DAY};-2", "in", "out"),
-        (f"Datum;Betrag;Art;Status|{DAY};1;a;Booked|{DAY};-2;a;Pending", "in", "out"),
-        (f"Datum;Betrag;Saldo|{DAY};1;50,00|16.07.2026;1;51,00", "in", "out"),
-        (f"Datum;Betrag;Saldo|{DAY};1;50,00|16.07.2026;1;49,00", "out", "in"),
+        f"Datum;Betrag|{DAY};1|{DAY};-2",
+        f"Datum;Betrag;Art;Status|{DAY};1;a;Booked|{DAY};-2;a;Pending",
+        f"Datum;Betrag;Saldo|{DAY};1;50,00|16.07.2026;1;51,00",
     ],
 )
-def test_a_direction_that_the_table_contradicts_is_rejected(text, right, wrong):
-    assert cents(text, direction=right)[0] == (100 if right == "in" else -100)
-    assert list_faulty_lines(text, direction=wrong) == [":2"]
+def test_signs_and_a_rising_balance_outrank_a_stated_direction(text):
+    assert cents(text, direction="out") == cents(text)
+    assert cents(text)[0] == 100
+
+
+def test_money_in_is_rejected_if_the_balance_falls():
+    text = f"Datum;Betrag;Saldo|{DAY};1;50,00|16.07.2026;1;49,00"
+    assert cents(text, direction="out") == [-100, -100]
+    assert list_faulty_lines(text, direction="in") == [":2"]
 
 
 def test_debit_marks_must_be_in_one_column_that_no_payer_can_write():
