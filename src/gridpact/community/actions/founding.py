@@ -121,9 +121,12 @@ class Founding:
         if not 0 <= (self.grid_g_per_kwh or 0) <= CO2_MAX:
             text = f"{self.grid_g_per_kwh} is not allowed; give 0 to {CO2_MAX} g of CO2 per kWh"
             yield Problem("--carbon", text)
-        if 0 < (self.grid_g_per_kwh or 0) < 1:  # No grid is so clean, and the factor is permanent.
+        if 0 < (self.grid_g_per_kwh or 0) < 1:  # No grid is so clean.
             text = f"{self.grid_g_per_kwh} looks like kg; give g of CO2 per kWh, such as 200"
             yield Problem("--carbon", text)
+        if "carbon" in self.terms:
+            text = f"is set with its own option at first; use --carbon {self.terms['carbon']}"
+            yield Problem("--term carbon", text)
         if self.grid_limits and not self.grid:
             yield Problem("--grid-limits", "needs a grid model; add --grid")
         if self.consortium.witness and self.terms.get("readings") == "devices":

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from gridpact.community.settings.types import CO2_MAX
 from gridpact.community.tariffs.plausibility import check_size, check_start
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.errors import InputError, Problem, closest
@@ -44,17 +45,19 @@ LABELS = {
     "retail": Message("Price at members' own suppliers"),
     "feed_in": Message("Feed-in tariff"),
     "network_fee": Message("Network fee"),
+    "carbon": Message("CO₂ of electricity from the grid"),
 }
 """The names of terms on pages."""
 _DURATIONS = {"opening": "open_s", "gate": "gate_s", "clearing": "clearing_s", "wait": "readings_s"}
-KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days", "quotes")
-_QUOTES = {"scarcity": SCARCITY_SUFFIX, "limits": ""}
+KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days", "quotes", "carbon")
+_QUOTES = {"scarcity": 1, "limits": 0}
 UNTIL_FILES = "files"
 """The value of `wait` with which a day waits for its files; see `waits_for_files`."""
 _FILES_DEADLINE_S = 3 * SECONDS_PER_DAY
 _UNITS_S = {"d": SECONDS_PER_DAY, "h": SECONDS_PER_HOUR, "min": 60, "s": 1}
 _DURATION_MAX_S = 31 * SECONDS_PER_DAY
 _CORRECTION_DAYS_MAX = 1100
+_MG_PER_G = 1000
 
 
 def has_order_book(market: Market) -> bool:
@@ -96,7 +99,7 @@ def change_terms(
     problems = []
     for key, text in changes.items():
         try:
-            terms = _change(terms, key, text, max_price_cents)
+            terms = _change(terms, key, text, market, max_price_cents)
         except ValueError as error:
             problems.append(Problem(f"{key}={text}", str(error)))
     if terms.timetable is not None and terms.readings is ReadingSource.DEVICES:
@@ -140,7 +143,11 @@ def warn_of_low_prices(terms: MarketTerms) -> Iterator[str]:
 
 
 def check_new_terms(
-    new: MarketTerms, replaced: MarketTerms, previous: MarketTerms, today: date
+    new: MarketTerms,
+    replaced: MarketTerms,
+    previous: MarketTerms,
+    today: date,
+    market: Market | None = None,
 ) -> Iterator[Finding]:
     """Ask about likely typing mistakes in new terms.
 
@@ -149,24 +156,26 @@ def check_new_terms(
         previous: the terms of the day before.
     """
     first_day, last_change = (date.fromisoformat(item.first_day) for item in (new, previous))
-    old, planned = _list_amounts(previous), _list_amounts(replaced)
-    for key, value in _list_amounts(new).items():
+    old, planned = _list_amounts(previous, market), _list_amounts(replaced, market)
+    for key, value in _list_amounts(new, market).items():
         if key in old:
             subject = verbatim(key).in_browser(LABELS.get(key, verbatim(key)))
             yield from check_size(subject, first_day, value, old[key], planned.get(key))
     yield from check_start(Message("Market terms"), first_day, today, last_change)
 
 
-def _list_amounts(terms: MarketTerms) -> dict[str, Decimal]:
+def _list_amounts(terms: MarketTerms, market: Market | None) -> dict[str, Decimal]:
     """Return the terms that are plain numbers, except for a deadline, which costs no money."""
     return {
         key: Decimal(text)
-        for key, text in format_terms(terms).items()
+        for key, text in format_terms(terms, market).items()
         if re.fullmatch(r"-?[0-9]+(\.[0-9]+)?", text) and key != "correction_days"
     }
 
 
-def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> MarketTerms:
+def _change(
+    terms: MarketTerms, key: str, text: str, market: Market, max_price_cents: float
+) -> MarketTerms:
     if key in _PRICES:
         number = text.replace(",", ".")
         if not re.fullmatch(r"[0-9]+(\.[0-9]{1,4})?", number) or float(number) > max_price_cents:
@@ -189,12 +198,30 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
     if key == "quotes":
         if text not in _QUOTES:
             raise ValueError(f"unknown default quotes; give one of: {', '.join(_QUOTES)}")
-        return replace(terms, region=terms.fee_region + _QUOTES[text])
+        return terms.extend(follows_scarcity=_QUOTES[text])
+    if key == "carbon":
+        return _change_carbon(terms, text, market)
     if key == "correction_days":
         if not (re.fullmatch("[0-9]{1,4}", text) and 1 <= int(text) <= _CORRECTION_DAYS_MAX):
             raise ValueError(f"invalid number of days; give 1 to {_CORRECTION_DAYS_MAX}")
         return replace(terms, correction_days=int(text))
     raise ValueError(f"{key!r} is not one of: {', '.join(KEYS)}{closest(key, KEYS)}")
+
+
+def _change_carbon(terms: MarketTerms, text: str, market: Market) -> MarketTerms:
+    if market.carbon is None:
+        raise ValueError(
+            "this market does not account for carbon; start that with --carbon, which "
+            "`community init` and `community move` take"
+        )
+    number = text.replace(",", ".")
+    # No grid is below 1 g, so such a value is in kg.
+    is_number = re.fullmatch(r"[0-9]{1,4}(\.[0-9]{1,3})?", number)
+    if not is_number or 0 < Decimal(number) < 1 or Decimal(number) > CO2_MAX:
+        raise ValueError(f"invalid factor; give 0 or 1 to {CO2_MAX} g of CO2 per kWh, such as 250")
+    mg_per_kwh = int(Decimal(number) * _MG_PER_G)
+    is_initial = mg_per_kwh == market.carbon.supplier_mg_per_kwh
+    return terms.extend(grid_mg_per_kwh=None if is_initial else mg_per_kwh)
 
 
 def _wait(times: Timetable, readings_s: int) -> Timetable:
@@ -219,8 +246,12 @@ def _use_own_names(text: str) -> str:
     return text
 
 
-def format_terms(terms: MarketTerms) -> dict[str, str]:
-    """Return the terms in the form that `change_terms` reads."""
+def format_terms(terms: MarketTerms, market: Market | None = None) -> dict[str, str]:
+    """Return the terms in the form that `change_terms` reads.
+
+    Args:
+        market: their market, which has the grid's emission factor until a term changes it.
+    """
     values = {key: cents_text(getattr(terms, field)) for key, field in _PRICES.items()}
     if terms.timetable is not None:
         for key, field in _DURATIONS.items():
@@ -232,4 +263,9 @@ def format_terms(terms: MarketTerms) -> dict[str, str]:
     values["readings"] = next(name for name in SOURCES if SOURCES[name] == terms.readings)
     values["correction_days"] = str(terms.correction_days)
     values["quotes"] = "scarcity" if terms.follows_scarcity else "limits"
+    mg_per_kwh = terms.extension.grid_mg_per_kwh
+    if mg_per_kwh is None and market and market.carbon:
+        mg_per_kwh = market.carbon.supplier_mg_per_kwh
+    if mg_per_kwh is not None:
+        values["carbon"] = str(Decimal(mg_per_kwh) / _MG_PER_G)
     return values

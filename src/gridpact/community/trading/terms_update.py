@@ -14,6 +14,7 @@ from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import (
+    EXTENSION_SINCE,
     SCARCITY_SINCE,
     MarketTerms,
     TermsHistory,
@@ -83,16 +84,19 @@ def revise_terms(
         old, own = format_terms(before), format_terms(terms)
         changes = {key: text for key, text in changes.items() if own.get(key) == old.get(key)}
         revised.append(change_terms(terms, changes, market, max_price_cents))
-    rules = rules_of(view.genesis)
-    may_have_old_validators = _has_partners(view) and rules_version(rules, view) < SCARCITY_SINCE
-    if may_have_old_validators and revised[0].follows_scarcity and not before.follows_scarcity:
-        text = f"needs version {SCARCITY_SINCE} of the rules; propose to upgrade them first"
-        raise InputError([Problem("quotes=scarcity", text)])
+    if revised[0].follows_scarcity and not before.follows_scarcity:
+        _require_rules(view, SCARCITY_SINCE, "quotes=scarcity")
+    if revised[0].is_extended:
+        _require_rules(view, EXTENSION_SINCE, "carbon")
     return revised
 
 
-def _has_partners(view: LedgerView) -> bool:
-    return len(get_seats(view.genesis, view).active) > 1
+def _require_rules(view: LedgerView, version: int, term: str) -> None:
+    """Raise InputError if a partner's software may not understand a term."""
+    has_partners = len(get_seats(view.genesis, view).active) > 1
+    if has_partners and rules_version(rules_of(view.genesis), view) < version:
+        text = f"needs version {version} of the rules; propose to upgrade them first"
+        raise InputError([Problem(term, text)])
 
 
 def _get_history(view: LedgerView, market: Market) -> TermsHistory:

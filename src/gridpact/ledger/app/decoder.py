@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from hashlib import sha256
 
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.governance.types import Enact, Propose
 from gridpact.ledger.kernel.envelope import ENVELOPE_VERSION, Envelope, Transaction, signing_digest
+from gridpact.ledger.policy.moves import ProposeMove
 from gridpact.ledger.policy.office import FEE_TERMS_SINCE, DeclareFees, ProposePolicy
 from gridpact.ledger.rules.interfaces import Rules
+from gridpact.ledger.rules.terms import EXTENSION_SINCE, MarketTerms
+from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, SetDayTariff
 
 _ACCEPTED = Verdict.ACCEPTED
@@ -47,6 +52,8 @@ def read_envelope(
         return Verdict.MALFORMED_BODY
     if version < FEE_TERMS_SINCE and _has_fee_terms(body):
         return Verdict.MALFORMED_BODY
+    if version < EXTENSION_SINCE and any(terms.is_extended for terms in _list_terms(body)):
+        return Verdict.MALFORMED_BODY
     if len(envelope.payload_hash) != (0 if rule.payload is None else 32):
         return Verdict.PAYLOAD_MISMATCH
     return Transaction(raw, envelope, sha256(raw).digest(), body, signing_digest(genesis_hash, raw))
@@ -57,6 +64,15 @@ def _has_fee_terms(body: object) -> bool:
     if type(body) is ProposePolicy:
         return any(table.needs_rules_8 for table in body.changes.values.fees)
     return type(body) is DeclareFees and body.table.needs_rules_8
+
+
+def _list_terms(body: object) -> Sequence[MarketTerms]:
+    """Return the market terms that a body contains."""
+    if type(body) is SetTerms:
+        return [body.terms]
+    if type(body) is Propose or type(body) is Enact or type(body) is ProposeMove:
+        return body.changes.terms
+    return ()
 
 
 def verify_payload_hash(transaction: Transaction, sealed: bytes, rules: Rules) -> Verdict:

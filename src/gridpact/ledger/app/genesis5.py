@@ -67,5 +67,7 @@ def list_problems(genesis: now.Genesis) -> list[str]:
             continue
         market = markets.pop(terms.market)
         texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
+        if terms.is_extended:
+            texts.append("a genesis file has no extension; give the grid's factor under carbon")
         problems += [f"terms of {terms.market}: {text}" for text in texts]
     return problems

@@ -7,12 +7,16 @@ from collections.abc import Iterable
 from gridpact.ledger.carbon.fuels import get_fuel
 from gridpact.ledger.carbon.intensities import get_intensities
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.rules.terms import StateReader, get_terms_on
 
 
 def get_grid_mg_per_kwh(state: StateReader, market: Market, day: str) -> int:
     """Return the grid's emission factor on a day; 0 if the market does not account for carbon."""
-    return 0 if market.carbon is None else market.carbon.supplier_mg_per_kwh
+    if market.carbon is None:
+        return 0
+    terms = get_terms_on(state, market.market, day)
+    changed = terms.extension.grid_mg_per_kwh if terms else None
+    return market.carbon.supplier_mg_per_kwh if changed is None else changed
 
 
 def list_import_mg_per_kwh(

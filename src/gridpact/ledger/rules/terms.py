@@ -14,6 +14,7 @@ from enum import IntEnum
 from typing import Annotated, Literal, Protocol
 
 from msgspec import Meta
+from msgspec.structs import replace
 
 from gridpact.core.codec import Name, Natural, Quantity, SignedQuantity, Text, Wire, WireType
 from gridpact.core.model import SlotTariff
@@ -24,13 +25,11 @@ Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
 NEVER = "9999-01-01"
 """The first trading day of a community whose members do not trade."""
 SCARCITY_SUFFIX = ".scarcity"
-"""The end of `MarketTerms.region` that stands for the term `quotes=scarcity`.
-
-The terms are part of released genesis files and transactions, and cannot gain a field. With a
-suffix, older meters still decode them.
-"""
+"""The end of a plain `MarketTerms.region` that stands for the term `quotes=scarcity`."""
 SCARCITY_SINCE = 9
 """First version of the rules in which all validators keep that suffix out of a day's tariff."""
+EXTENSION_SINCE = 10
+"""First version of the rules that decodes a `TermsExtension`."""
 
 
 def is_date(text: str) -> bool:
@@ -85,6 +84,17 @@ class Timetable(Wire, frozen=True):
     """Readings are awaited at least this long after the day's last `delivered` phase."""
 
 
+class TermsExtension(Wire, frozen=True):
+    """The terms for which the released `MarketTerms` has no fields."""
+
+    fee_region: Name
+    """Name of the account for network fees."""
+    follows_scarcity: Literal[0, 1]
+    """1 with `quotes=scarcity`."""
+    grid_mg_per_kwh: Quantity | None
+    """Emission factor of the grid; None for that of the genesis file."""
+
+
 class MarketTerms(Wire, frozen=True):
     """The terms of a market from one day until the first day of its next terms."""
 
@@ -101,8 +111,11 @@ class MarketTerms(Wire, frozen=True):
     retail_micro_per_kwh: Quantity
     feed_in_micro_per_kwh: SignedQuantity
     network_fee_micro_per_kwh: Quantity
-    region: Name
-    """Name of the account for network fees, followed by `.scarcity` with `quotes=scarcity`."""
+    # Released genesis files, proposals and state entries contain the terms, so they cannot gain a
+    # field. Terms that need no extension keep their bytes, and all code reads `extension`.
+    region: Name | TermsExtension
+    """Name of the account for network fees, followed by `.scarcity` with `quotes=scarcity`. Terms
+    that set the grid's emission factor have an extension here instead."""
     own_supplier: Literal[0, 1]
     """1 if members keep their own supplier, so that grid energy is shown but not posted."""
     readings: ReadingSource
@@ -113,14 +126,39 @@ class MarketTerms(Wire, frozen=True):
         return self.first_day != NEVER
 
     @property
+    def is_extended(self) -> bool:
+        """Whether the terms are in the form that needs rules 10."""
+        return isinstance(self.region, TermsExtension)
+
+    @property
+    def extension(self) -> TermsExtension:
+        """The further terms, in whichever form they are stored."""
+        if isinstance(self.region, TermsExtension):
+            return self.region
+        name = self.region.removesuffix(SCARCITY_SUFFIX)
+        return TermsExtension(name, 0 if name == self.region else 1, None)
+
+    @property
     def follows_scarcity(self) -> bool:
         """Whether default quotes follow scarcity. Otherwise agents quote their members' limits."""
-        return self.region.endswith(SCARCITY_SUFFIX)
+        return bool(self.extension.follows_scarcity)
 
     @property
     def fee_region(self) -> str:
         """Name of the account for network fees, which the term `quotes` does not change."""
-        return self.region.removesuffix(SCARCITY_SUFFIX)
+        return self.extension.fee_region
+
+    def extend(self, **values: int | None) -> MarketTerms:
+        """Return the terms with other values of `extension`, in the released form if possible."""
+        extension = replace(self.extension, **values)
+        if extension.grid_mg_per_kwh is not None:
+            return replace(self, region=extension)
+        suffix = SCARCITY_SUFFIX if extension.follows_scarcity else ""
+        return replace(self, region=extension.fee_region + suffix)
+
+    def remove_extension(self) -> MarketTerms:
+        """Return the terms without the values that earlier releases cannot decode."""
+        return self.extend(grid_mg_per_kwh=None)
 
     def build_tariff(self, billing_day: str) -> SlotTariff:
         """Return the standing prices as the tariff of a day."""

@@ -62,6 +62,8 @@ def list_terms_problems(terms: MarketTerms, market: Market, mechanism: Mechanism
             f"the retail price {terms.retail_micro_per_kwh} does not exceed the feed-in price plus "
             "the network fee; raise it, or settle the market by meter"
         )
+    if terms.extension.grid_mg_per_kwh is not None and market.carbon is None:
+        problems.append("the market does not account for carbon; leave out the grid's factor")
     if terms.timetable is not None:
         problems += _list_timetable_problems(terms.timetable, market, mechanism)
     return problems

@@ -26,6 +26,7 @@ from gridpact.apps.web.framework.site import Part, Site
 from gridpact.community.members.battery_plans import forecast_planned_wh
 from gridpact.community.members.battery_reports import find_current_report
 from gridpact.community.views.energy.coverage import forecast_coverage
+from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
@@ -35,6 +36,7 @@ from gridpact.ledger.kernel import Account, Privacy, account_key
 from gridpact.ledger.kernel.key_parts import parse_last_part
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.suspension import is_suspended
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.operations.agents.contract import MemberView, is_visible, list_schedule
 from gridpact.operations.agents.forecast import HISTORY_DAYS
@@ -186,6 +188,10 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
             )
             if not is_past and is_visible(key, member):
                 entries[key] = view.store.encoded_value(key) or b""
+    key = terms_key(view.genesis.markets[0].market)
+    if (history := view.get(key, TermsHistory)) is not None:
+        # Released agents cannot decode an extension, and no agent needs the grid's factor.
+        entries[key] = encode(TermsHistory([terms.remove_extension() for terms in history.terms]))
     planned_wh = forecast_planned_wh(folder, Context(view, view.genesis.markets[0], member, now_s))
     coverage = forecast_coverage(view, view.store, now_s)
     return MemberState(

@@ -27,6 +27,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.rules.genesis import Genesis, Rehearsal, Succession
 from gridpact.ledger.rules.keys import party_key
@@ -217,11 +218,15 @@ def _build_successor(
     old, market = office.market, genesis.markets[0]
     if keeps_market:
         rehearsal = genesis.rehearsal and replace(genesis.rehearsal, start_s=office.now_s())
-        genesis = replace(
-            genesis, terms=office.terms.terms[:1] or genesis.terms, rehearsal=rehearsal
-        )
+        # The imported history of the terms brings any extension back.
+        first_terms = [terms.remove_extension() for terms in office.terms.terms[:1]]
+        genesis = replace(genesis, terms=first_terms or genesis.terms, rehearsal=rehearsal)
     if old.mechanism == market.mechanism and not founding.rules:
         market = replace(market, rules=old.rules, scores=old.scores or market.scores)
         market = replace(market, deviations=old.deviations)
-    market = replace(market, carbon=market.carbon or old.carbon)
+    carbon = old.carbon
+    if carbon and not keeps_market:  # The terms stay behind, and may have changed the factor.
+        mg_per_kwh = get_grid_mg_per_kwh(office.view, old, genesis.terms[0].first_day)
+        carbon = replace(carbon, supplier_mg_per_kwh=mg_per_kwh)
+    market = replace(market, carbon=market.carbon or carbon)
     return replace(genesis, markets=[market], network=genesis.network or office.genesis.network)

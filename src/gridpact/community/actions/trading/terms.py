@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from gridpact.community.office import Office
+    from gridpact.ledger.rules.genesis import Market
     from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -54,12 +55,12 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         """Revise the terms from the first day on."""
         office.require_trading()
         revised = self._revise(office)
-        later = _warn_of_later_changes(office.terms.terms, revised[1:])
+        later = _warn_of_later_changes(office.terms.terms, revised[1:], office.market)
         low = dict.fromkeys(text for terms in revised for text in warn_of_low_prices(terms))
         first = revised[0]
         replaced, previous = office.terms.at(first.start_s), office.terms.at(first.start_s - 1)
         findings = [
-            *check_new_terms(first, replaced, previous, today),
+            *check_new_terms(first, replaced, previous, today, office.market),
             *list_findings("later_terms_changed", Level.WARNING, later),
             *list_findings("low_price", Level.WARNING, low),
         ]
@@ -120,12 +121,12 @@ def _finish_interrupted_change(office: Office, key: SigningKey) -> None:
 
 
 def _warn_of_later_changes(
-    before: Sequence[MarketTerms], later: Sequence[MarketTerms]
+    before: Sequence[MarketTerms], later: Sequence[MarketTerms], market: Market
 ) -> Iterator[Message]:
     """Name the later terms that take over a new value, because they repeated the old one."""
-    old = {terms.first_day: format_terms(terms) for terms in before}
+    old = {terms.first_day: format_terms(terms, market) for terms in before}
     for terms in later:
-        if changed := sorted(format_terms(terms).items() - old[terms.first_day].items()):
+        if changed := sorted(format_terms(terms, market).items() - old[terms.first_day].items()):
             values = " ".join(f"{name}={text}" for name, text in changed)
             former = " ".join(f"{name}={old[terms.first_day][name]}" for name, _ in changed)
             yield Message(

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
+    from gridpact.ledger.rules.genesis import Market
     from gridpact.ledger.rules.terms import MarketTerms
 
 
@@ -30,7 +31,7 @@ def terms(
             metavar="[KEY=VALUE]...",
             help="retail, feed_in and network_fee in cents per kWh; opening, gate, clearing and "
             "wait as durations such as 15min, or wait=files; readings (files or devices); "
-            "correction_days; quotes (scarcity or limits).",
+            "correction_days; quotes (scarcity or limits); carbon, the grid's g of CO2 per kWh.",
         ),
     ] = None,
     first_day: Annotated[
@@ -63,8 +64,9 @@ def terms(
         raise InputError([Problem("--from", "needs a change, such as retail=29")])
     output = JsonOutput(command, as_json)
     if not changes and has_duties(folder) and not (folder / SETTINGS).is_file():
-        _print_terms(history := _read_validator_terms(folder))
-        output.print(terms=_encode_terms(history), findings=[])
+        history, market = _read_validator_terms(folder)
+        _print_terms(history, market)
+        output.print(terms=_encode_terms(history, market), findings=[])
         return
     runner = Runner(command, folder, passphrase_file, strict=strict) if changes else None
     office = runner.office if runner else open_office(folder)
@@ -73,7 +75,7 @@ def terms(
     if runner and (proposal := runner.run(action).result):
         print_proposals([proposal])
         typer.echo("until it is enacted, the terms remain:")
-    _print_terms(office.terms.terms)
+    _print_terms(office.terms.terms, office.market)
     reported = {finding.code for finding in runner.findings} if runner else set()
     unanswered = apply_answers(office, check_retail_vat(office.settings))
     vat_findings = [item for item in unanswered if item.code not in reported]
@@ -86,29 +88,30 @@ def terms(
             typer.echo(f"! {warning}")
     findings = runner.encode_findings() if runner else []
     findings += [finding.to_json() for finding in vat_findings]
-    output.print(terms=_encode_terms(office.terms.terms), findings=findings)
+    output.print(terms=_encode_terms(office.terms.terms, office.market), findings=findings)
 
 
-def _encode_terms(history: Sequence[MarketTerms]) -> list[dict[str, str]]:
+def _encode_terms(history: Sequence[MarketTerms], market: Market) -> list[dict[str, str]]:
     from gridpact.community.trading.terms import format_terms
 
-    return [{"first_day": dated.first_day, **format_terms(dated)} for dated in history]
+    return [{"first_day": dated.first_day, **format_terms(dated, market)} for dated in history]
 
 
-def _print_terms(history: Sequence[MarketTerms]) -> None:
+def _print_terms(history: Sequence[MarketTerms], market: Market) -> None:
     from gridpact.community.trading.terms import format_terms
 
     previous: dict[str, str] = {}
     for dated in history:
-        values = format_terms(dated)
+        values = format_terms(dated, market)
         changed = [f"{name}={text}" for name, text in values.items() if previous.get(name) != text]
         if changed:
             typer.echo(f"from {dated.first_day}: {' '.join(changed)}")
         previous = values
-    typer.echo("prices are in cents per kWh")
+    carbon_unit = ", and carbon is in g of CO2 per kWh from the grid" if market.carbon else ""
+    typer.echo(f"prices are in cents per kWh{carbon_unit}")
 
 
-def _read_validator_terms(folder: Path) -> Sequence[MarketTerms]:
+def _read_validator_terms(folder: Path) -> tuple[Sequence[MarketTerms], Market]:
     from gridpact.community.trading.terms_update import require_market
     from gridpact.ledger.rules.terms import TermsHistory, terms_key
     from gridpact.node.candidacy import require_started
@@ -118,5 +121,6 @@ def _read_validator_terms(folder: Path) -> Sequence[MarketTerms]:
     require_started(folder)
     with read_ledger(folder / LEDGER) as view:
         require_market(view)
-        history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
-        return view.genesis.terms if history is None else history.terms
+        market = view.genesis.markets[0]
+        history = view.get(terms_key(market.market), TermsHistory)
+        return view.genesis.terms if history is None else history.terms, market

@@ -19,6 +19,7 @@ from gridpact.apps.web.office.settings.controls import Day
 from gridpact.apps.web.office.settings.editing import PATH, VERSION, render_tab
 from gridpact.apps.web.office.settings.fields import SINCE, Group, list_fields
 from gridpact.apps.web.office.settings.market_fields import (
+    CARBON,
     QUOTES,
     TIMETABLE,
     build_band_group,
@@ -45,7 +46,7 @@ from gridpact.ledger.rules.terms import MarketTerms
 def show_terms(request: WebRequest) -> Response[Any]:
     """Show the latest terms and their history."""
     office, translator = _open_office(request), get_context(request).translator
-    terms = format_terms(office.terms.terms[-1])
+    terms = format_terms(office.terms.terms[-1], office.market)
     values = {key: text.replace(".", translator.decimal_symbol) for key, text in terms.items()}
     return _render(request, Form(values | {VERSION: _get_version(office)}))
 
@@ -54,8 +55,9 @@ def show_terms(request: WebRequest) -> Response[Any]:
 def save_terms(request: WebRequest) -> Response[Any]:
     """Change the terms from a day on which nobody has traded yet."""
     office, form = _open_office(request), get_form(request)
-    shown = format_terms(office.terms.terms[-1])
-    form.values.setdefault("quotes", shown["quotes"])  # Forms of earlier releases lack it.
+    shown = format_terms(office.terms.terms[-1], office.market)
+    for key in shown.keys() & {"quotes", "carbon"}:  # Forms of earlier releases lack them.
+        form.values.setdefault(key, shown[key])
     values, earliest = read_terms(_build_groups(office), form), find_first_unopened_day(office)
     changes = {key: text for key, text in values.items() if text != shown[key]}
     change = ChangeTerms(changes, Day().read(form, SINCE))
@@ -107,13 +109,15 @@ def _get_version(office: Office) -> str:
 
 def _build_groups(office: Office) -> list[Group]:
     quotes = [QUOTES] if has_order_book(office.market) else []
-    return [build_band_group(office.settings.general_profile), *quotes, TIMETABLE]
+    carbon = [CARBON] if office.market.carbon else []
+    return [build_band_group(office.settings.general_profile), *quotes, *carbon, TIMETABLE]
 
 
 def _list_changes(office: Office, translator: Translator) -> list[StepRow]:
     """Return the values of each term that has ever changed."""
     history = {
-        date.fromisoformat(item.first_day): format_terms(item) for item in office.terms.terms
+        date.fromisoformat(item.first_day): format_terms(item, office.market)
+        for item in office.terms.terms
     }
     rows = []
     for field in list_fields(_build_groups(office)):

@@ -8,7 +8,7 @@ from decimal import Decimal
 
 from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.office.settings.community_fields import CORRECTION_DAYS
-from gridpact.apps.web.office.settings.controls import Choice, Day, Text
+from gridpact.apps.web.office.settings.controls import Choice, Day, Number, Text
 from gridpact.apps.web.office.settings.fields import Field, Group, list_fields, read_values
 from gridpact.apps.web.office.settings.price_fields import (
     FEED_IN,
@@ -17,7 +17,8 @@ from gridpact.apps.web.office.settings.price_fields import (
     build_price_control,
 )
 from gridpact.community.invoicing.tax_profile import TaxProfile
-from gridpact.community.trading.terms import KEYS
+from gridpact.community.settings.types import CO2_MAX
+from gridpact.community.trading.terms import KEYS, LABELS
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -119,6 +120,17 @@ QUOTES = Group(
                 }
             ),
             Message("By supply and demand, energy is cheaper when there is a surplus."),
+        ),
+    ),
+)
+CARBON = Group(
+    Message("Carbon"),
+    (
+        Field(
+            "carbon",
+            LABELS["carbon"],
+            Number(0, CO2_MAX, 3, "g/kWh"),
+            Message("Suppliers print it on their bills."),
         ),
     ),
 )
