@@ -10,7 +10,8 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.text.times import start_text
-from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_HOUR
+from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_HOUR, W_PER_KW
+from gridpact.energy.carbon.stations.estimate import SUN_MAX
 from gridpact.energy.metering.folders import expand_folders
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.reader import read_meter_files
@@ -35,6 +36,8 @@ ERROR_CODES = (999, 9999, 99_999, 999_999, 9_999_999, 32_767, 32_768, 65_535)
 """Numbers with which control systems mark a failed measurement."""
 STANDBY_SHARE = 0.02
 """The most that an idle plant draws, as a share of its solar power or else of the peak import."""
+SPIKES_MAX = 2
+"""Number of slots that may have the wrong sign by a fault of the meter."""
 _SIGNS = {Role.IMPORT: 1, Role.LOAD: 1, Role.EXPORT: -1, Role.GENERATION: -1}
 
 
@@ -89,7 +92,7 @@ def read_meters(path: Path, region: Region, settings: Mapping[str, str]) -> Mete
         if (is_code := _find_error_codes(power, data.slot_length_s)).any():
             first = int(is_code.argmax())
             notes.append(
-                f"{name}: {power[first] / 1000:,.0f} kW at "
+                f"{name}: {power[first] / W_PER_KW:,.0f} kW at "
                 f"{start_text(int(starts_s[first]), zone)} is taken for an error value"
                 + (f", like {is_code.sum() - 1} more" if is_code.sum() > 1 else "")
             )
@@ -193,8 +196,7 @@ def _list_absent_meters(region: Region, meters: Meters) -> Iterator[str]:
                 )
     for station in region.stations:
         if not station.is_estimable and station.name not in meters.stations_w:
-            remedy = "its annual_mwh or pv_kw" if not station.technology else "remove its row"
-            remedy = remedy if station.technology else f"give {remedy}"
+            remedy = "remove its row" if station.technology else "give its annual_mwh or pv_kw"
             yield f"has no readings of {shown(station.name)}; add its meter, or {remedy}"
     has_sun = any(s.is_solar_plant and s.name in meters.stations_w for s in region.stations)
     if not has_sun and any(station.solar_w for station in region.stations):
@@ -205,16 +207,23 @@ def _list_absent_meters(region: Region, meters: Meters) -> Iterator[str]:
 
 
 def _list_wrong_signs(region: Region, meters: Meters) -> Iterator[str]:
-    """Name the plants that seem to count their feed-in as positive, which would make it a load."""
+    """Name the plants that would be loads, and the loads that would be plants."""
     imports = [power for powers in meters.transformers_w for power in powers.values()]
     peak_import_w = max(np.nan_to_num(np.abs(power)).max() for power in imports)
-    for station in region.stations:
-        if station.is_plant and station.name in meters.stations_w:
-            power = np.nan_to_num(meters.stations_w[station.name])
-            standby_w = STANDBY_SHARE * (station.solar_w or peak_import_w)
-            if np.count_nonzero(power > standby_w) > np.count_nonzero(power < 0):
+    for station in (s for s in region.stations if s.name in meters.stations_w):
+        power = np.nan_to_num(meters.stations_w[station.name])
+        name, flip = shown(station.name), format_setting(station.name, "export")
+        if station.is_plant:
+            drawing = (power > STANDBY_SHARE * (station.solar_w or peak_import_w)).sum()
+            if drawing > max(SPIKES_MAX, (power < 0.0).sum()):
                 yield (
-                    f"the plant {shown(station.name)} draws up to {power.max() / 1000:,.1f} kW; if "
-                    f"its feed-in is positive, add {format_setting(station.name, 'export')}, and "
-                    "if it does consume, give its annual_mwh"
+                    f"the plant {name} draws up to {power.max() / W_PER_KW:,.1f} kW; if its "
+                    f"feed-in is positive, add {flip}, and if it does consume, give its annual_mwh"
+                )
+        elif station.mean_w and not station.technology:
+            feeding = (-power > SUN_MAX * station.solar_w).sum()
+            if feeding > max(SPIKES_MAX, (power > 0.0).sum()):
+                yield (
+                    f"{name} mostly feeds in, more than its pv_kw explains; if its consumption is "
+                    f"negative, add {flip}, and otherwise give its technology"
                 )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -18,7 +18,7 @@ from gridpact.energy.carbon.stations.estimate import (
     estimate_powers,
     measure_sun,
 )
-from gridpact.energy.carbon.stations.meters import format_setting
+from gridpact.energy.carbon.stations.meters import SPIKES_MAX, format_setting
 from gridpact.energy.grid import GridModel
 
 if TYPE_CHECKING:
@@ -35,6 +35,8 @@ VALUES_AT_ONCE = 2**16
 """Number of bus values in one chunk of slots, which bounds the memory of the power flows."""
 PROBE_W = 10.0
 """Least load of a station that does not export, so that even an idle one has an intensity."""
+MISFIT_SHARE = 0.05
+"""Share of impossible slots above which the sign of an import is in doubt."""
 G_PER_KWH = 1000
 """One t/MWh in g/kWh."""
 
@@ -110,7 +112,7 @@ def trace_stations(
         report: receives the number of finished slots and of all slots.
 
     Raises:
-        InputError: no slot can be traced.
+        InputError: no slot can be traced, or an import has the wrong sign.
     """
     tracer = _RegionTracer(region, meters, import_t_per_mwh)
     count = len(meters.starts_s)
@@ -118,6 +120,7 @@ def trace_stations(
     for first in range(0, count, size):
         tracer.trace_chunk(np.arange(first, min(first + size, count)))
         report(min(first + size, count), count)
+    tracer.check_import_signs()
     result = tracer.collect()
     if np.isnan(result.incoming).all():
         raise InputError([_explain_failure(result, cause) for cause in result.empty])
@@ -156,6 +159,8 @@ class _RegionTracer:
         self._incoming = np.full((count, len(self._stations)), np.nan, dtype=np.float32)
         self._street = self._incoming.copy()
         self._estimated_w = self._consumed_w = 0.0
+        self._misfits = np.zeros((len(region.islands), 2), dtype=np.int64)
+        """Each island's slots with an impossible remainder: as metered, and with the other sign."""
         plants = [s for s in region.stations if s.is_solar_plant and s.name in meters.stations_w]
         self._sun = np.zeros(count)
         if plants:
@@ -167,6 +172,7 @@ class _RegionTracer:
         estimates = [self._estimate(island, slots) for island in range(len(self._members))]
         losses_w = np.zeros((len(slots), len(estimates)))
         for island, estimate in enumerate(estimates):
+            self._count_misfits(island, slots, estimate)
             self._check_remainder(island, slots, estimate, np.zeros(len(slots)), is_final=False)
         # The losses follow from a first power flow. Deducting them hardly changes them.
         load_w, generated_w, _ = self._join(estimates, losses_w, slots)
@@ -186,6 +192,23 @@ class _RegionTracer:
             self._trace(slots[rows], flow, load_w[rows], generated_w[rows], solar_w[rows])
             self._estimated_w += float(estimated_w[rows].sum())
             self._consumed_w += float(load_w[rows].sum())
+
+    def check_import_signs(self) -> None:
+        """Reject an import that fits far better with the other sign.
+
+        While the plants generate much, a wrong sign gives a possible remainder and wrong results.
+        """
+        least = max(SPIKES_MAX, MISFIT_SHARE * len(self._is_good))
+        for powers, (misfits, flipped) in zip(
+            self._meters.transformers_w, self._misfits, strict=True
+        ):
+            if misfits > least and 4 * flipped < misfits:
+                options = " ".join(format_setting(name, "export") for name in powers)
+                message = (
+                    f"contradicts the other meters in {misfits} slots, but only in {flipped} with "
+                    f"the opposite sign; if it counts the import as negative, add {options}"
+                )
+                raise InputError([Problem(" + ".join(powers), message)])
 
     def collect(self) -> StationCarbon:
         """Return the results of the stations that consume."""
@@ -243,6 +266,13 @@ class _RegionTracer:
                 net_w[:, column] = self._meters.stations_w[station.name][slots]
         import_w = np.nan_to_num(self._import_w[slots, island])
         return estimate_powers(stations, net_w, import_w, np.nan_to_num(self._sun[slots]))
+
+    def _count_misfits(self, island: int, slots: IntArray, estimate: Estimate) -> None:
+        flipped_w = estimate.remainder_w - 2 * self._import_w[slots, island]
+        for column, variant in enumerate((estimate, replace(estimate, remainder_w=flipped_w))):
+            is_impossible = variant.is_negative(np.zeros(len(slots)))
+            is_impossible |= variant.is_excessive(variant.tolerance_w)
+            self._misfits[island, column] += (is_impossible & self._is_good[slots, island]).sum()
 
     def _check_remainder(
         self,

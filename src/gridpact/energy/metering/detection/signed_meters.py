@@ -7,13 +7,15 @@ transformer's column is the sum of the others, and no size suggests a unit.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
-from gridpact.energy.metering.detection.roles import OUTGOING, in_use, list_names
+from gridpact.energy.metering.detection.questions import UndecidedError
+from gridpact.energy.metering.detection.roles import OUTGOING, choose, in_use, list_names
 from gridpact.energy.metering.detection.time_axis import sample_cells
 from gridpact.energy.metering.detection.units import ask_unit
 from gridpact.energy.metering.profile import Role
@@ -52,7 +54,7 @@ def assign_signed_roles(
     """Give each channel its meter, sign and unit; positive values are drawn from the grid.
 
     Raises:
-        UndecidedError: a channel has no unit.
+        UndecidedError: a channel has no unit, or a meter has several channels.
     """
     names = {name.casefold(): name for name in options.signed_meters or ()}
     for channel in channels:
@@ -65,18 +67,55 @@ def assign_signed_roles(
         description = " ".join([rest, unit_cell, *channel.where.values()])
         units = _find_units(channel.where.values(), [rest], [unit_cell])
         chosen = _find_chosen_role(channel, options)
-        is_other = not units and (description in words.OTHER_QUANTITY or _is_reactive(description))
+        is_other = not units and (
+            description in words.OTHER_QUANTITY or _REACTIVE.search(description)
+        )
         if chosen is Role.UNUSED or (is_other and not chosen):
             channel.discard("" if chosen else "not active energy")
             continue
-        if "unit" in options.settings:
-            units = {cast("words.Unit", options.settings["unit"])}
         units = units or _find_units(_list_constant_cells(table), table.preamble)
         channel.unit = units.pop() if len(units) == 1 else None
-        _set_direction(channel, chosen, words.role_in(description), options)
-    if unknown := [channel for channel in in_use(channels) if channel.unit is None]:
-        question = Message("the unit of {columns} is not stated", columns=list_names(unknown))
-        raise ask_unit(question, "kw", "mw", "w", "kwh", "mwh")
+        channel.role = chosen or words.role_in(description)
+        channel.is_chosen = chosen is not None
+    used = in_use(channels)
+    _check_addends(used)
+    unknown = [channel for channel in used if channel.unit is None]
+    if "unit" in options.settings:
+        # An answer about some columns must not change the unit that the others state.
+        for channel in unknown or used:
+            channel.unit = cast("words.Unit", options.settings["unit"])
+    elif unknown:
+        text = Message("the unit of {columns} is not stated", columns=list_names(unknown))
+        question = ask_unit(text, "kw", "mw", "w", "kwh", "mwh")
+        if len(unknown) < len(used):
+            skip = {Message("not to be counted"): choose(unknown, Role.UNUSED)}
+            question.answers = {**question.answers, **skip}
+        raise question
+    for channel in used:
+        _set_direction(channel, options)
+
+
+def _check_addends(channels: Sequence[Channel]) -> None:
+    """Ask about several columns of a meter, such as kW and kWh, unless they are its directions."""
+    groups = defaultdict(list)
+    for channel in channels:
+        groups[channel.owner, *channel.where.values()].append(channel)
+    for group in groups.values():
+        roles = {channel.role for channel in group}
+        is_pair = len(group) == 2 and roles in (
+            {Role.IMPORT, Role.EXPORT},
+            {Role.LOAD, Role.EXPORT},
+        )
+        if len(group) > 1 and not is_pair and not all(channel.is_chosen for channel in group):
+            raise UndecidedError(
+                Message("the meaning of {columns} is unknown", columns=list_names(group)),
+                {
+                    Message("only {column}", column=list_names([kept])): choose(
+                        (channel for channel in group if channel is not kept), Role.UNUSED
+                    )
+                    for kept in group
+                },
+            )
 
 
 def _split_name(column: str, names: Collection[str]) -> tuple[str, str]:
@@ -91,15 +130,10 @@ def _split_name(column: str, names: Collection[str]) -> tuple[str, str]:
     for name in sorted((name for name in names if name in text), key=len, reverse=True):
         if match := re.search(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])", text):
             rest = f"{text[: match.start()]} {text[match.end() :]}".strip()
-            is_other = rest in words.OTHER_QUANTITY or _is_reactive(rest)
-            # Any further word makes it the name of another meter.
-            if is_other or set(words.owner_in(rest).split()) <= _POWER_SYMBOLS:
+            # Any further word makes it the name of another meter, or of a forecast.
+            if set(words.owner_in(rest).split()) <= _POWER_SYMBOLS:
                 return name, rest
     return "", column
-
-
-def _is_reactive(text: str) -> bool:
-    return _REACTIVE.search(text) is not None
 
 
 def _find_units(*sources: Collection[str]) -> set[words.Unit]:
@@ -128,10 +162,8 @@ def _find_chosen_role(channel: Channel, options: ReadOptions) -> Role | None:
     return None
 
 
-def _set_direction(
-    channel: Channel, chosen: Role | None, stated: Role | None, options: ReadOptions
-) -> None:
-    is_outgoing = (chosen or stated) in OUTGOING
+def _set_direction(channel: Channel, options: ReadOptions) -> None:
+    is_outgoing = channel.role in OUTGOING
     counts_up = channel.trend == "register" and channel.unit in {"wh", "kwh", "mwh"}
     values = options.settings.get("values", "total" if counts_up else "interval")
     channel.is_register = values == "total"
@@ -144,4 +176,4 @@ def _set_direction(
     # value such as -99999 nor an inverter's draw at night passes both tests.
     is_negative = (channel.sample < 0).sum() > (channel.sample > 0).sum()
     has_feed_in_below_zero = is_negative and channel.negative > channel.positive
-    channel.is_negated = is_outgoing and (chosen is not None or not has_feed_in_below_zero)
+    channel.is_negated = is_outgoing and (channel.is_chosen or not has_feed_in_below_zero)

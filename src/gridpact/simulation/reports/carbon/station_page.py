@@ -136,16 +136,20 @@ def _draw_overview(result: StationCarbon) -> tuple[Figure, str]:
             np.fmin.reduce(result.incoming, axis=1),
         ]
     )
-    # The axis is in UTC, because local time repeats an hour in autumn.
-    starts_s, step = result.starts_s, ""
+    # Slots are drawn in UTC, because local time repeats an hour in autumn.
+    starts_s, axis_title, step = result.starts_s, "Time (UTC)", ""
     if len(starts_s) > SLOTS_DRAWN_MAX:
-        days = starts_s // SECONDS_PER_DAY
+        days = _read_wall_clock_s(result) // SECONDS_PER_DAY
         table = _average_by(days, table)
-        starts_s, step = np.unique(days) * SECONDS_PER_DAY, " Each step is the mean of a day."
+        starts_s = np.unique(days) * SECONDS_PER_DAY
+        axis_title = "Day"
+        step = " Each step is the mean of a day."
     times = [text.replace("T", " ") for text in np.datetime_as_string(starts_s.astype("M8[s]"))]
     names = ["Import", "Highest station", "Mean station", "Lowest station"]
     colours = ("grid", "offer", "bid", "trade")
-    return intensity_figure(timeline_at(times), names, table.round(), colours=colours), step
+    return intensity_figure(
+        timeline_at(times, axis_title), names, table.round(), colours=colours
+    ), step
 
 
 def _render_stations(result: StationCarbon, *, has_files: bool) -> Html:
@@ -167,7 +171,7 @@ def _render_stations(result: StationCarbon, *, has_files: bool) -> Html:
     ]
     top = max(1.0, *(float(np.nanmax(curve)) for pair in curves for curve in pair))
     headings = [
-        _render_heading("Station", "", "text"),
+        _render_heading("Station", "", "name"),
         _render_heading("Incoming", "g/kWh", "number"),
         _render_heading("Street", "g/kWh", "number"),
         *(
@@ -223,7 +227,7 @@ def _render_rows(
         grams = [-1 if np.isnan(mean[column]) else round(float(mean[column])) for mean in means]
         yield tag(
             "tr",
-            tag("td", name, mark, data_value=station.name.lower()),
+            tag("td", name, mark, data_value=station.name),
             *(tag("td", "-" if g < 0 else str(g), data_value=str(g)) for g in grams),
             *(
                 tag("td", _draw_curve(own[:, column], imported[:, column], top), class_="curve")

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 SPANS_NAMED_MAX = 3
 METERS_NAMED_MAX = 10
 NATIONAL_WARNING = (
-    "A national intensity of the import already counts the local plants in its mix, so their "
-    "effect appears slightly too large."
+    "If the import has a national intensity, that already includes the local plants, so they count "
+    "twice."
 )
 
 

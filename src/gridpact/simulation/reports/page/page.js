@@ -97,6 +97,7 @@
   const orders = {
     number: (a, b) => (BigInt(a) < BigInt(b) ? -1 : BigInt(a) > BigInt(b) ? 1 : 0),
     text: (a, b) => (a < b ? -1 : a > b ? 1 : 0),
+    name: new Intl.Collator(undefined, { numeric: true }).compare,
   };
   for (const heading of document.querySelectorAll(".bills thead th[data-order]")) {
     heading.querySelector("button").addEventListener("click", () => {
