@@ -125,8 +125,12 @@ class Columns:
         return names
 
 
-def read_columns(path: Path, delimiter: str | None = None, known: Sequence[str] = ()) -> Columns:
+def read_columns(
+    path: Path, delimiter: str | None = None, known: Sequence[str] = (), last_required: str = ""
+) -> Columns:
     """Read a JSON file, or a table with the arguments of `open_table`.
+
+    If the table has the column `last_required`, its rows may end after that column.
 
     Raises:
         InputError: the file cannot be read, or is JSON of an unknown structure.
@@ -145,6 +149,8 @@ def read_columns(path: Path, delimiter: str | None = None, known: Sequence[str] 
     table = open_table(path, delimiter, known)
     for repeated in missing_columns(table, table.repeated.keys() & known).values():
         raise InputError([Problem(table.name, repeated)])
+    if last_required in table.header:
+        table.fields_min = table.header.index(last_required) + 1
     frame, malformed = table.rows(table.header, ProblemLog(table.name))
     names, units, title = table.header, table.units, "\n".join(filter(None, table.preamble))
     if OPEN_METEO.search(title):  # Daily values follow the hourly ones under a second header.

@@ -24,6 +24,7 @@ from gridpact.energy.series.columns import OPEN_METEO
 from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.frame_table import FrameTable
+from gridpact.energy.tables.instants import instant_s
 from gridpact.energy.tables.time_notations import PVGIS_TIME
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
 from gridpact.energy.tables.zones import find_stated_zone, list_shifts_s
@@ -50,6 +51,8 @@ class TimeOptions:
     column: str = ""
     month_first: bool | None = None
     label: IntervalLabel | None = None
+    zone_remedy: str = 'add their time_zone, such as "Europe/Berlin" or "UTC"'
+    """How the user can state a missing zone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +102,24 @@ def read_row_times(columns: Columns, value_column: str, options: TimeOptions) ->
     return RowTimes(times_s, _read_ends(times_s, texts, ends, rules), rules)
 
 
+def read_starts(columns: Columns, value_column: str) -> tuple[dict[int, int], dict[int, int]]:
+    """Return the rows' starts and any stated ends, for a file that comes without options.
+
+    Raises:
+        InputError: as `read_row_times`.
+    """
+    # ISO 8601 has forms, such as 2025-06-01T12Z, that no meter writes.
+    instants_s = list(map(instant_s, columns.cells.get("start", [""])))
+    if None not in instants_s:
+        return {row: time_s for row, time_s in enumerate(instants_s) if time_s is not None}, {}
+    remedy = 'name their zone in the header, as in "start (UTC)" or "start (Europe/Berlin)"'
+    times = read_row_times(columns, value_column, TimeOptions(zone_remedy=remedy))
+    if times.rules.label is IntervalLabel.END:
+        step_s = find_usual_step_s(np.array(list(times.times_s.values())))
+        return {row: time_s - step_s for row, time_s in times.times_s.items()}, {}
+    return times.times_s, times.ends_s
+
+
 def find_usual_step_s(times_s: IntArray) -> int:
     """Return the most common distance between valid times, or 0 if there are too few."""
     steps_s, counts = np.unique(np.diff(np.unique(times_s[times_s >= 0])), return_counts=True)
@@ -138,9 +159,7 @@ def _choose_zone(
     stated = find_stated_zone(names, columns.units, columns.cells, title)
     name = stated or options.zone or ("UTC" if PVGIS_TIME.match(texts[0]) else options.default_zone)
     if not name:
-        raise columns.reject(
-            'has times without a UTC offset; add their time_zone, such as "Europe/Berlin" or "UTC"'
-        )
+        raise columns.reject(f"has times without a UTC offset; {options.zone_remedy}")
     try:
         zone = parse_zone(name)
     except ValueError as error:

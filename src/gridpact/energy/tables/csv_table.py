@@ -204,14 +204,15 @@ class CsvTable(Table):
         reader = csv.reader(io.StringIO(block.decode()), delimiter=self.delimiter)
         width, rows, line = len(self.header), [], first_line
         # Some senders omit the last field where it is an empty note. In any other file, a short
-        # row is damaged.
+        # row is damaged, unless the caller allows it.
         omits_notes = NOTES.fullmatch(self.header[-1]) and (
             2 * sum(len(row) == width - 1 for row in self.sample) > len(self.sample)
         )
+        fields_min = self.fields_min or (width - 1 if omits_notes else width)
         try:
             for row in reader:
-                if omits_notes and len(row) == width - 1:
-                    rows.append((line, *row, ""))
+                if fields_min <= len(row) < width:
+                    rows.append((line, *row, *[""] * (width - len(row))))
                 elif len(row) >= width and not any(row[width:]):
                     rows.append((line, *row[:width]))
                 elif any(map(str.strip, row)) and not self._is_legend(row):

@@ -80,6 +80,8 @@ class Table(ABC):
         """Cells of the rows above the header, and of a units row or caption below it."""
         self.sample = [row for _, row in rows[index + 1 :]]
         """The first rows after the header."""
+        self.fields_min: int | None = None
+        """Number of fields after which a row of a text file may end; set it before reading rows."""
         self._field_count = len(names)
         names = _complete_names(names)
         limits.check_limit(path.name, len(names), limits.COLUMNS_MAX, "columns")

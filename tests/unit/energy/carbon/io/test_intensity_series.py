@@ -1,0 +1,130 @@
+"""Published series of carbon intensity: units, times, gaps, and their recognition."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from gridpact.core.errors import InputError
+from gridpact.energy.carbon.checks import start_text
+from gridpact.energy.carbon.io.intensity_series import is_intensity_series, read_intensity_series
+
+HOUR = 3600
+FIRST_S = int(datetime(2024, 10, 27, tzinfo=UTC).timestamp())
+"""The start of the first of the two hours that Berlin's clocks show as 02:00."""
+HOURS_S = [FIRST_S + HOUR * hour for hour in range(3)]
+UTC_TIMES = [start_text(time_s) for time_s in HOURS_S]
+PLAIN_TIMES = [time[:-1].replace("T", " ") for time in UTC_TIMES]
+BERLIN_TIMES = ["27.10.2024 02:00", "27.10.2024 02:00", "27.10.2024 03:00"]
+NATIONAL = (
+    "Datetime (UTC),Zone id,Carbon intensity gCO₂eq/kWh (Life cycle),"
+    "Carbon intensity gCO₂eq/kWh (direct),Renewable energy percentage (RE%)"
+)
+STATION = "start,incoming (g CO2/kWh),street (g CO2/kWh)"
+
+
+def write(folder: Path, header: str, times: list[str], cells: list[str]) -> Path:
+    path = folder / "series.csv"
+    rows = [time + cell for time, cell in zip(times, cells, strict=True)]
+    path.write_text("\n".join([header, *rows, ""]), encoding="utf-8")
+    return path
+
+
+@pytest.mark.parametrize(
+    ("header", "times", "row"),
+    [
+        ("start,mg_per_kwh", UTC_TIMES, ",{}00000"),
+        ("start,mg_per_kwh,source", UTC_TIMES, ",{}00000"),
+        (STATION, UTC_TIMES, ",{}00,17"),
+        (NATIONAL, PLAIN_TIMES, ",DE,999.5,{}00.0,61.2"),
+        ("Zeit (Europe/Berlin);kg CO2/kWh", BERLIN_TIMES, ";0,{}"),
+        ("start (UTC),t_per_mwh", PLAIN_TIMES, ",0.{}"),
+        ("end,kgCO2e/MWh", [start_text(time_s + HOUR) for time_s in HOURS_S], ",{}00"),
+    ],
+)
+def test_layouts_give_the_same_series(
+    tmp_path: Path, header: str, times: list[str], row: str
+) -> None:
+    path = write(tmp_path, header, times, [row.format(digit) for digit in "432"])
+    assert is_intensity_series(path)
+    means = read_intensity_series(path).list_means([FIRST_S - 1, *HOURS_S, HOURS_S[2] + 1], HOUR)
+    assert means == [None, 400_000, 300_000, 200_000, None]
+
+
+def test_rare_iso_forms_are_read(tmp_path: Path) -> None:
+    path = write(tmp_path, "start,mg_per_kwh", ["2024-10-27T00Z", "2024-W43-7T01Z"], [",5000"] * 2)
+    assert read_intensity_series(path).start_s.tolist() == HOURS_S[:2]
+
+
+@pytest.mark.parametrize("cell", ["", "-1", "9999", "n/a", "nan", "1,2,3"])
+def test_a_bad_value_leaves_a_gap(tmp_path: Path, cell: str) -> None:
+    path = write(tmp_path, STATION, UTC_TIMES, [",400,1", f",{cell},1", ",200,1"])
+    path.write_text(path.read_text() + f"{start_text(FIRST_S + 3 * HOUR)},100,1\n")
+    series = read_intensity_series(path)
+    assert series.list_means(HOURS_S, HOUR) == [400_000, None, 200_000]
+    with pytest.raises(InputError, match=f"no value at {UTC_TIMES[1]}") as caught:
+        series.require_means([FIRST_S], 3 * HOUR)
+    assert ("series.csv:3" in str(caught.value)) == bool(cell)
+
+
+def test_a_repeated_time_counts_only_if_its_values_agree(tmp_path: Path) -> None:
+    path = write(tmp_path, "start,g/kWh", UTC_TIMES[:2] * 2, [",400", ",300", ",400", ",301"])
+    assert read_intensity_series(path).list_means(HOURS_S[:2], HOUR) == [400_000, None]
+
+
+def test_means_equal_a_sum_over_seconds(tmp_path: Path) -> None:
+    rng = Random(1)
+    values = {row: rng.randrange(10**6) for row in range(60) if rng.random() < 0.9}
+    rows = rng.sample(list(values), len(values))
+    times = [start_text(FIRST_S + 10 * row) for row in rows]
+    path = write(tmp_path, "start,mg_per_kwh", times, [f",{values[row]}" for row in rows])
+    slots = [(rng.randrange(-20, 620), rng.randrange(1, 50)) for _ in range(200)]
+    expected = []
+    for start, length in slots:
+        seconds = [values.get(second // 10) for second in range(start, start + length)]
+        expected.append(None if None in seconds else (sum(seconds) + length // 2) // length)
+    starts_s, lengths_s = [FIRST_S + start for start, _ in slots], [length for _, length in slots]
+    assert read_intensity_series(path).list_means(starts_s, lengths_s) == expected
+
+
+@pytest.mark.parametrize(
+    ("header", "times", "cell", "words"),
+    [
+        ("start,mg_per_kwh", UTC_TIMES, ",380", "below 1 g/kWh"),
+        ("start,g/kWh", UTC_TIMES, ",0.38", "below 1 g/kWh"),
+        ("start,g/kWh", UTC_TIMES, ",380000", "no valid intensity"),
+        ("start,intensity", UTC_TIMES, ",380", "no column with a unit"),
+        ("start,ct/kWh", UTC_TIMES, ",38", "no column with a unit"),
+        ("start,DE g/kWh,FR g/kWh", UTC_TIMES, ",380,40", "several columns"),
+        ("start,g/kWh", PLAIN_TIMES, ",380", r"start \(UTC\)"),
+        ("start,g/kWh", UTC_TIMES[:1], ",380", "fewer than two rows"),
+    ],
+)
+def test_unclear_files_are_rejected(
+    tmp_path: Path, header: str, times: list[str], cell: str, words: str
+) -> None:
+    with pytest.raises(InputError, match=words):
+        read_intensity_series(write(tmp_path, header, times, [cell] * len(times)))
+
+
+def test_zero_is_the_same_in_every_unit(tmp_path: Path) -> None:
+    path = write(tmp_path, STATION, UTC_TIMES, [",0,0"] * 3)
+    assert read_intensity_series(path).list_means([FIRST_S], 3 * HOUR) == [0]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "name,from,technology,CO2 g/kWh\nHotel,2024-01-01,gas,600\n",
+        "start,import_wh,g CO2/kWh\n2024-01-01T00:00Z,120,400\n",
+        "start,price (ct/kWh)\n2024-01-01T00:00Z,30\n",
+        "%PDF-1.7",
+        "",
+    ],
+)
+def test_other_files_are_not_taken_for_a_series(tmp_path: Path, text: str) -> None:
+    (tmp_path / "other.csv").write_text(text, encoding="utf-8")
+    assert not is_intensity_series(tmp_path / "other.csv")
