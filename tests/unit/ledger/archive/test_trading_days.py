@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 from tests.support.allowance_harness import RULES, SCHEME
+from tests.support.fuel_cases import FUEL_BODIES, GAS
 from tests.support.ledger_harness import AUDITOR, DAY, LENGTH_S, MARKET, OPERATOR, SLOT
 from tests.support.real_market import PERIOD, RealBench
 from tests.support.timetables import TIMETABLE
@@ -11,6 +12,7 @@ from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.allowances.types import SetAllowanceRules
 from gridpact.ledger.archive.types import ArchiveDay, ArchivePeriod
+from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.certificates.transactions import OpenZone
 from gridpact.ledger.days.types import EndDay, Issued, IssueDocuments
 from gridpact.ledger.orderbook.rules import book_market
@@ -68,3 +70,20 @@ def test_carbon_in_storage_still_balances_when_the_day_that_charged_it_is_archiv
     assert bench.archive() == Verdict.ACCEPTED
     assert bench.entry(f"slot-carbon/{MARKET}/{SLOT}") is None
     assert bench.value(f"archived-days/{MARKET}", ArchivedDays).stored_ug == ug
+
+
+def test_a_days_factors_are_archived_with_it_and_stay_closed():
+    bench = LateBench(replace(book_market(MARKET, LENGTH_S), carbon=CarbonRules(0, 200_000)))
+    bench.deliver({"ada": [0]}, Phase.SETTLED)
+    series, _ = FUEL_BODIES[Kind.INTENSITIES]
+    assert bench.apply(Kind.INTENSITIES, series) == Verdict.ACCEPTED
+    totals = SlotCarbon(72_000, *[0] * 14)
+    bench.accept(bench.member_carbon("ada", MemberCarbon(*[0] * 7)), bench.slot_carbon(totals))
+    bench.advance(Phase.FINAL)
+    keys = f"intensities/{MARKET}/{DAY}", f"carbon-day/{MARKET}/{DAY}"
+    assert all(map(bench.entry, keys))
+    assert bench.archive() == Verdict.ACCEPTED
+    assert not any(map(bench.entry, keys))
+    assert bench.apply(Kind.INTENSITIES, series) == Verdict.CARBON_DAY_CLOSED
+    earlier = replace(GAS, first_day="2023-01-01")
+    assert bench.apply(Kind.FUEL, SetFuel("ada", 0), earlier) == Verdict.CARBON_DAY_CLOSED
