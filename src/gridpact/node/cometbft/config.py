@@ -9,11 +9,13 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
+import re
 import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
 from nacl.bindings import crypto_sign_seed_keypair
 
@@ -85,15 +87,24 @@ _UPGRADES = {
     'timeout_commit = "150ms"': 'timeout_commit = "100ms"',
 }
 """Lines that earlier releases wrote into `config.toml`, and their replacements."""
-_STATE_SYNC = """
-[statesync]
-enable = {enable}
-rpc_servers = "{servers}"
-trust_height = {height}
-trust_hash = "{block}"
-trust_period = "168h0m0s"
-discovery_time = "5s"
-"""
+CHUNK_TIMEOUT_S = 110
+"""Time after which a chunk is requested again. At 120 s CometBFT gives up the whole snapshot."""
+_STATE_SYNC = {
+    # The environment overrides only those settings that the file names.
+    "enable": False,
+    "rpc_servers": "",
+    "trust_height": 0,
+    "trust_hash": "",
+    "trust_period": "168h0m0s",
+    "discovery_time": "5s",
+    # By default four fetchers share the link, and each repeats its request after 10 s. On a slow
+    # link, the repeated chunks then crowd out the missing ones.
+    "chunk_fetchers": 1,
+    "chunk_request_timeout": f"{CHUNK_TIMEOUT_S}s",
+}
+_STATE_SYNC_TABLE = re.compile(
+    r"^[ \t]*\[ *statesync *\].*\n(?P<lines>(?:(?![ \t]*\[).*\n)*)", re.MULTILINE
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,36 +165,53 @@ def write_config(home: Path, name: str, rpc_address: str, timing: Timing) -> Non
         commit_ms=timing.commit_ms,
         propose_ms=timing.propose_ms,
     )
-    # The environment overrides only those settings that the file names.
-    text += _STATE_SYNC.format(enable="false", servers="", height=0, block="")
     (home / DATA).mkdir(exist_ok=True)
-    write_atomically(home / CONFIG, text.encode())
+    write_atomically(home / CONFIG, _set_state_sync(text, _STATE_SYNC).encode())
 
 
 def upgrade_config(home: Path) -> None:
-    """Give the `config.toml` of an earlier release the current pauses, unless they were edited."""
-    text = read_text(home / CONFIG)
-    if not all(line in text for line in _FORMER_PAUSES):
-        return
-    for former, current in _UPGRADES.items():
-        text = text.replace(former, current)
-    write_atomically(home / CONFIG, text.encode())
+    """Give the `config.toml` of an earlier release the current settings, and keep all edits."""
+    text = stored = read_text(home / CONFIG)
+    if all(line in text for line in _FORMER_PAUSES):
+        for former, current in _UPGRADES.items():
+            text = text.replace(former, current)
+    present = _read_state_sync(home)
+    missing = {key: value for key, value in _STATE_SYNC.items() if key not in present}
+    # A table that the operator has written inline or with dotted keys takes no further lines.
+    if missing and (not present or _STATE_SYNC_TABLE.search(text)):
+        text = _set_state_sync(text, missing)
+    if text != stored:
+        write_atomically(home / CONFIG, text.encode())
 
 
 def write_state_sync(home: Path, servers: str, height: int, block: str) -> None:
     """Enable state sync in `config.toml`, from these RPC servers and this trusted block."""
-    text = _STATE_SYNC.format(enable="true", servers=servers, height=height, block=block)
-    kept = (home / CONFIG).read_text(encoding="utf-8").partition("\n[statesync]")[0]
-    write_atomically(home / CONFIG, (kept + text).encode())
+    values = {"enable": True, "rpc_servers": servers, "trust_height": height, "trust_hash": block}
+    write_atomically(home / CONFIG, _set_state_sync(read_text(home / CONFIG), values).encode())
 
 
 def is_state_sync_enabled(home: Path) -> bool:
     """Return whether the operator has enabled state sync; raise InputError on an invalid file."""
+    return bool(_read_state_sync(home).get("enable"))
+
+
+def _read_state_sync(home: Path) -> dict[str, Any]:
     try:
         config = tomllib.loads((home / CONFIG).read_text(encoding="utf-8"))
     except (OSError, ValueError) as error:
         raise InputError([Problem(str(home / CONFIG), f"cannot be read: {error}")]) from error
-    return bool(config.get("statesync", {}).get("enable"))
+    return dict(config.get("statesync", {}))
+
+
+def _set_state_sync(text: str, values: Mapping[str, object]) -> str:
+    """Return the text of `config.toml` with these values in the table `statesync`."""
+    text = text.removesuffix("\n") + "\n"
+    new = "".join(f"{key} = {json.dumps(value)}\n" for key, value in values.items())
+    if (table := _STATE_SYNC_TABLE.search(text)) is None:
+        return f"{text}\n[statesync]\n{new}"
+    lines = table["lines"].splitlines(keepends=True)
+    kept = "".join(line for line in lines if line.partition("=")[0].strip() not in values)
+    return text[: table.start("lines")] + new + kept + text[table.end() :]
 
 
 def write_genesis(home: Path, genesis: Genesis, keys: Mapping[str, bytes]) -> None:

@@ -23,14 +23,15 @@ import msgspec
 from gridpact.core.files import sync_folder, write_atomically
 from gridpact.core.log import get_logger
 from gridpact.node.cometbft.adapter import Adapter
-from gridpact.node.cometbft.config import COMETBFT, DATA
+from gridpact.node.cometbft.config import CHUNK_TIMEOUT_S, COMETBFT, DATA
 from gridpact.node.cometbft.peer_calls import CAN_REPLAY, SNAPSHOT, PeerCalls, RpcRequest
 
 UNFINISHED = f"{COMETBFT}/state-sync"
 """File that exists from the start of a state sync until the first block after the snapshot."""
 ASK_AGAIN_S = 1.0
-STALLED_S = 90.0
-"""Time without progress after which a state sync starts over, possibly with another peer."""
+STALLED_S = CHUNK_TIMEOUT_S + 20.0
+"""Time without progress after which a state sync starts over, possibly with another peer. It lets
+CometBFT repeat a lost request first, which keeps the chunks received so far."""
 TRUST_PERIOD = "876000h"
 """The light client's trust period. An idle chain's last block, just confirmed, can be any age."""
 REQUEST_BYTES_MAX = 4096

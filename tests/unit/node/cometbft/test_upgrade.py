@@ -18,6 +18,19 @@ timeout_propose = "9s"
 timeout_commit = "150ms"
 peer_gossip_sleep_duration = "10ms"
 """
+FORMER_STATE_SYNC = """\
+[statesync]
+enable = false
+rpc_servers = ""
+trust_height = 0
+trust_hash = ""
+trust_period = "168h0m0s"
+discovery_time = "30s"
+
+# The operator added this table.
+[instrumentation]
+prometheus = true
+"""
 
 
 @pytest.mark.parametrize(
@@ -58,7 +71,36 @@ def test_former_settings_are_upgraded_once_and_edits_are_kept(tmp_path):
     for edited in (path.read_text().replace("30ms", "10ms"), FORMER_CONFIG.replace("10ms", "5ms")):
         path.write_text(edited)
         config.upgrade_config(tmp_path)
-        assert path.read_text() == edited
+        assert (
+            path.read_text().partition("\n[statesync]")[0] == edited.partition("\n[statesync]")[0]
+        )
+
+
+@pytest.mark.parametrize(
+    ("stored", "fetchers"),
+    [
+        (FORMER_STATE_SYNC, 1),
+        (FORMER_STATE_SYNC.replace("[statesync]", " [statesync] # ours").rstrip(), 1),
+        (FORMER_STATE_SYNC.partition("\n\n")[0], 1),
+        (FORMER_STATE_SYNC.replace("enable", "chunk_fetchers = 3\nenable"), 3),
+    ],
+)
+def test_state_sync_gets_one_patient_fetcher_and_keeps_other_settings(tmp_path, stored, fetchers):
+    path = tmp_path / config.CONFIG
+    path.parent.mkdir(parents=True)
+    path.write_text(stored)
+    config.upgrade_config(tmp_path)
+    text, expected = path.read_text(), tomllib.loads(stored)
+    expected["statesync"] |= {"chunk_fetchers": fetchers, "chunk_request_timeout": "110s"}
+    assert tomllib.loads(text) == expected
+    assert set(stored.splitlines()) <= set(text.splitlines())
+    config.upgrade_config(tmp_path)
+    assert path.read_text() == text
+
+    config.write_state_sync(tmp_path, "a:1,b:1", 7, "AB")
+    trusted = {"enable": True, "rpc_servers": "a:1,b:1", "trust_height": 7, "trust_hash": "AB"}
+    expected["statesync"] |= trusted
+    assert tomllib.loads(path.read_text()) == expected
 
 
 class Chain:
