@@ -105,7 +105,7 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
         try:
             trade_upgrade_and_bill(processes, office, second, third)
             propose("new", office, "--grant", "office=auditor")
-            propose("new", office, "--rules", NEXT)
+            assert f"{old.name} (gridpact " in propose("new", office, "--rules", NEXT)
             processes.wait_until(lambda: "proposal 5" in run("proposal", "list", second))
             propose("approve", second, 5)
             processes.wait_until(lambda: "needs 1 more" in run("proposal", "list", third))

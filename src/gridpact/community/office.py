@@ -509,6 +509,10 @@ class Office:
         is_shared = len(get_seats(self.genesis, self.view).active) > 1
         latest = GOVERNANCE_SINCE if is_shared else RULES_VERSION  # Later ones need a proposal.
         if self.rules_version < latest:
+            if is_shared:
+                from gridpact.operations.doctor.rules_support import require_support
+
+                require_support(self.folder, latest)
             self.finish(key)  # an interrupted upgrade may still be pending
         for version in range(self.rules_version + 1, latest + 1):
             upgrade = Task(Kind.RAISE_RULES, RaiseRules(version, 0), None, f"rules {version}")

@@ -94,6 +94,8 @@ class ProposalSummary:
     """A warning if an open proposal removes a validator that members can vote for."""
     term_warnings: list[Message] = field(default_factory=list)
     """Likely typing mistakes in the proposed market terms."""
+    rules_warning: Message | None = None
+    """A warning that names the validators that lack the proposed rules; see `rules_warnings`."""
 
     @property
     def is_open(self) -> bool:

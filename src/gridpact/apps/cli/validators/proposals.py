@@ -169,7 +169,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     Example: `gridpact validator proposal list sonnfeld`
     """
     from gridpact.community.governance.policy_texts import summarize_policy
-    from gridpact.community.governance.summaries import summarize_proposals
+    from gridpact.community.governance.rules_warnings import summarize_for_voter
     from gridpact.node.candidacy import require_started
     from gridpact.node.membership.layout import LEDGER
     from gridpact.operations.separation import find_exposure
@@ -177,7 +177,7 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 
     require_started(folder)
     with read_ledger(folder / LEDGER) as view:
-        summaries, policy = summarize_proposals(view), summarize_policy(view)
+        summaries, policy = summarize_for_voter(folder, view), summarize_policy(view)
         exposure = find_exposure(view)
     if as_json:
         proposals = [_to_json(summary) for summary in summaries]
@@ -242,7 +242,8 @@ def print_proposals(summaries: list[ProposalSummary], *, as_json: bool = False) 
         for line in (*item.changes, *lines):
             typer.echo(f"  {line}")
         for warning in filter(
-            None, (item.fault_warning, item.election_warning, *item.term_warnings)
+            None,
+            (item.fault_warning, item.election_warning, item.rules_warning, *item.term_warnings),
         ):
             typer.echo(f"  ! {warning}")
         if item.ends_standby:
@@ -257,6 +258,7 @@ def _to_json(item: ProposalSummary) -> dict[str, object]:
         "expires": item.expires.isoformat(),
         "fault_warning": item.fault_warning and str(item.fault_warning),
         "election_warning": item.election_warning and str(item.election_warning),
+        "rules_warning": item.rules_warning and str(item.rules_warning),
         "term_warnings": [str(warning) for warning in item.term_warnings],
     }
 

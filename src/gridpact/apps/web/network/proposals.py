@@ -24,6 +24,7 @@ from gridpact.community.governance.oversight_drafts import OversightDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.governance.policy_texts import summarize_policy
 from gridpact.community.governance.price_checks import list_unagreed_prices
+from gridpact.community.governance.rules_warnings import summarize_for_voter, warn_of_rules
 from gridpact.community.governance.seats import find_own_seat
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
 from gridpact.community.office import SETTINGS
@@ -32,7 +33,7 @@ from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Party
 from gridpact.core.model import Role as PartyRole
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.limits.approvals import list_approvers
 from gridpact.ledger.policy.day_prices import are_prices_governed
@@ -220,6 +221,7 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         policy, hosts = summarize_policy(view), list_office_validators(view.genesis, view)[-1:]
         history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
         partners = list_approvers(view.genesis, view)
+        next_rules = rules_version(rules_of(view.genesis), view) + 1
         has_elections = holds_elections(rules_of(view.genesis), view)
         personal, former = PartyRole.MEMBER | PartyRole.METER, {seat.name for seat in seats.former}
         parties = [
@@ -229,6 +231,7 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         ]
     kind = form.values["kind"] if form.values.get("kind") in kinds else kinds[0]
     office = context.community.read().office if kind in {"fees", "prices"} else None
+    asks_peers = kind == "rules" and not form.problems  # A rejection names the validators itself.
     return render(
         request,
         "network/new_proposal.html",
@@ -242,6 +245,7 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         nobody=_NOBODY,
         kinds=kinds,
         has_elections=has_elections,
+        rules_warning=warn_of_rules(context.folder.path, next_rules) if asks_peers else None,
         prices=format_terms(history.terms[-1]) if history and kind == "terms" else {},
         validators=[(name, name) for name in seats.list_connected()],
         successors=[(name, name) for name in seats.list_active()],
@@ -251,8 +255,12 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
 
 
 def _render_list(request: WebRequest, form: Form) -> Response[Any]:
-    with get_context(request).folder.read_ledger() as view:
-        proposals, voter = summarize_proposals(view)[::-1], find_voter(request, view)
+    folder = get_context(request).folder
+    with folder.read_ledger() as view:
+        voter = find_voter(request, view)
+        # Other visitors must not be able to make this server call the validators.
+        summaries = summarize_for_voter(folder.path, view) if voter else summarize_proposals(view)
+        proposals = summaries[::-1]
         policy = summarize_policy(view)
     template = "network/proposals.html"
     return render(request, template, form=form, proposals=proposals, voter=voter, policy=policy)
@@ -284,4 +292,9 @@ def report_error(form: Form, error: InputError | StoreError) -> None:
 
 
 def _confirm(summary: ProposalSummary, otherwise: Message) -> Message:
-    return Message("The proposal has taken effect.") if summary.state == "enacted" else otherwise
+    if summary.state != "enacted":
+        return otherwise
+    # The list shows the warning only while the proposal is open.
+    return join_messages(
+        " ", Message("The proposal has taken effect."), summary.rules_warning or ""
+    )

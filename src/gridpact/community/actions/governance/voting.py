@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
+from gridpact.community.governance.rules_warnings import find_proposed_rules
 from gridpact.community.governance.seats import find_seat
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
 from gridpact.community.office import MARKET, SETTINGS, send_with_shared_keys
@@ -15,18 +17,19 @@ from gridpact.ledger.anchoring.communities import ProposeCommunity
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.communities import find_community_proposal
 from gridpact.ledger.governance.handlers import OPEN_MAX
-from gridpact.ledger.governance.types import ChangeProposal, Propose, Vote, list_proposals
+from gridpact.ledger.governance.types import ChangeProposal, Enact, Propose, Vote, list_proposals
 from gridpact.ledger.policy.moves import ProposeMove, find_move_proposal
 from gridpact.ledger.policy.office import ProposePolicy, find_policy_proposal
 from gridpact.ledger.policy.oversight import ProposeOversight, find_oversight_proposal
 from gridpact.ledger.policy.prices import ProposePrices, find_price_proposal
-from gridpact.ledger.rules.interfaces import rules_version
+from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import NONCE_RACES, pace_attempts, send, wait_until_current
 from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import has_duties, open_duty_author
 from gridpact.node.membership.layout import LEDGER
+from gridpact.operations.doctor.rules_support import require_quorum, require_support, survey_rules
 from gridpact.operations.duty import Context, Request
 from gridpact.operations.governance import enact_proposals
 from gridpact.operations.overdue import read_market_time_s
@@ -50,6 +53,7 @@ _KINDS = {
 _EXPLANATIONS = {
     Verdict.TOO_MANY_PROPOSALS: f"this validator has {OPEN_MAX} open proposals; reject one first",
     Verdict.PROPOSAL_CLOSED: "voting on it has just ended; see `gridpact validator proposal list`",
+    Verdict.UNKNOWN_VERSION: "this validator's node still runs an older gridpact; restart it first",
 }
 
 
@@ -64,7 +68,8 @@ def submit_proposal(folder: Path, key: SigningKey, draft: Draft) -> ProposalSumm
     """Open a proposal with this validator's approval, and enact it if that suffices.
 
     Raises:
-        InputError: the key has no seat, the node does not run, or the proposal is not possible.
+        InputError: the key has no seat, the node does not run, the proposal is not possible, or
+            too few validators have the rules that it asks for.
         StoreError: no block was committed in time.
     """
     with read_ledger(folder / LEDGER) as view:
@@ -80,11 +85,13 @@ def submit_proposal(folder: Path, key: SigningKey, draft: Draft) -> ProposalSumm
             if is_same and other.is_open(now_s):
                 text = f"proposal {other.number} has the same changes; approve that one"
                 raise InputError([Problem("proposal", text)])
+    rules = request.changes.rules if isinstance(request, Propose) else 0
+    warning = require_support(folder, rules).warn() if rules else None
     _send(folder, author, _KINDS[type(request)], request)
     with read_ledger(folder / LEDGER) as view:
         proposals = list_proposals(view)
         number = max(item.number for item in proposals if _get_request(view, item) == request)
-    return _conclude(folder, author, number)
+    return replace(_conclude(folder, author, number), rules_warning=warning)
 
 
 def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> ProposalSummary:
@@ -92,7 +99,8 @@ def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> 
     wait_until_current(folder / LEDGER)  # Another validator may have committed it a moment ago.
     with read_ledger(folder / LEDGER) as view:
         author, summaries = _open_author(folder, view, key), summarize_proposals(view)
-    summary = next((item for item in summaries if item.number == number), None)
+        summary = next((item for item in summaries if item.number == number), None)
+        rules = find_proposed_rules(view, summary) if summary else 0
     if summary is None:
         numbers = ", ".join(str(item.number) for item in summaries if item.is_open) or "none"
         raise InputError(
@@ -103,8 +111,14 @@ def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> 
     if not summary.is_open:
         text = f"is {summary.state}, so it takes no more votes; make a new proposal"
         raise InputError([Problem(f"proposal {number}", text)])
+    warning = None
+    if approves and rules:
+        # The deciding approval stops the outdated validators, so the others must be a quorum.
+        is_deciding = summary.missing == 1 and author.party not in summary.approvals
+        check = require_quorum if is_deciding and summary.effective is None else survey_rules
+        warning = check(folder, rules).warn()
     _send(folder, author, Kind.VOTE, Vote(number, 1 if approves else 0))
-    return _conclude(folder, author, number)
+    return replace(_conclude(folder, author, number), rules_warning=warning)
 
 
 def enact_due_proposals(folder: Path, key: SigningKey) -> None:
@@ -166,8 +180,10 @@ def _enact_next(folder: Path, author: Author) -> bool:
     with read_ledger(folder / LEDGER) as view:
         context = Context(view, view.genesis.markets[0], author.party, read_market_time_s(view))
         due = next((step for step in enact_proposals(context) if isinstance(step, Request)), None)
+    if due is None or (isinstance(due.body, Enact) and due.body.changes.rules > RULES_VERSION):
+        return False  # Unknown rules would stop this node before it answers; the duties enact them.
     # A rejection is no error, because a duty may have enacted the proposal already.
-    return due is not None and _submit(folder, author, due.kind, due.body) == Verdict.ACCEPTED
+    return _submit(folder, author, due.kind, due.body) == Verdict.ACCEPTED
 
 
 def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:

@@ -13,12 +13,16 @@ from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.task_board import TaskBoard
+from gridpact.community.actions import founding
+from gridpact.community.governance import rules_warnings
 from gridpact.community.office import KEY
 from gridpact.ledger.accounts.erasures import NameErasure
+from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
+from gridpact.operations.doctor import rules_support
 
 NEW = "/network/proposals/new"
 
@@ -123,3 +127,25 @@ def test_the_office_sees_which_validators_have_confirmed_an_erasure(folder):
         assert text in words_of(client.get("/network/details"))
         client.cookies.pop("session")
         assert "Erased members" not in words_of(client.get("/network/details"))
+
+
+def test_the_pages_name_the_validators_that_lack_new_rules(tmp_path, monkeypatch):
+    def report(*, has_quorum):
+        support = rules_support.RulesSupport(RULES_VERSION, {"elder": "0.4.9"}, [], has_quorum)
+        for module in (rules_support, rules_warnings):
+            monkeypatch.setattr(module, "survey_rules", lambda *_: support)
+
+    monkeypatch.setattr(founding, "RULES_VERSION", RULES_VERSION - 1)
+    monkeypatch.setattr(rules_support, "_find_trusted_leader", lambda _: "")
+    with clicking(found_consortium(tmp_path)) as client:
+        report(has_quorum=False)
+        form = client.get(f"{NEW}?kind=rules")
+        assert "elder" in form.text
+        assert "elder" in press(client, form, "Propose").text
+        assert "No proposals yet" in client.get("/network/proposals").text
+        report(has_quorum=True)
+        page = press(client, client.get(f"{NEW}?kind=rules"), "Propose")
+        assert page.url.path == "/network/proposals"
+        assert "elder" in page.text
+        client.cookies.pop("session")
+        assert "elder" not in client.get("/network/proposals").text
