@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, closest
-from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
+from gridpact.core.text.amounts import counted
+from gridpact.energy.carbon.io.intensity_series import read_intensity_series
 from gridpact.energy.carbon.io.solved_flow_reference import find_network_reference
 from gridpact.energy.carbon.stations.meters import read_meters
 from gridpact.energy.carbon.stations.table import IMPORT, read_region
@@ -70,7 +71,13 @@ def load_inputs(
     notes += [f"left out: {element}" for element in region.network.unsupported]
     series = np.full(len(meters.starts_s), factors.get(IMPORT, np.nan))
     if imports is not None:
-        series = read_import_intensity(imports).t_per_mwh(meters.starts_s.tolist(), meters.slot_s)
+        published = read_intensity_series(imports)
+        series = published.t_per_mwh(meters.starts_s.tolist(), meters.slot_s)
+        if np.isnan(series).all():
+            raise InputError([published.explain_gap(int(meters.starts_s[0]))])
+        notes += [f"{published.file}: {choice}" for choice in published.notes.choices]
+        if faults := published.notes.faults:
+            notes.append(f"skipped {counted(len(faults), 'faulty row')}, first {faults[0][1]}")
     grids = region.network.external_grids
     intensities = np.tile(series[:, np.newaxis], len(grids))
     for index in (index for island in region.islands for index in island.grids):

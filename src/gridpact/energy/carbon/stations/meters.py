@@ -147,7 +147,7 @@ def _match_names(
     """
     known = {name.casefold(): name for name in region.meter_names}
     # The reader applies `columns.NAME` to columns, but not to meters that are named in rows.
-    is_long = all(file.profile.meter.column or file.delivery for file in data.formats)
+    is_long = all(form.profile.meter.column or form.delivery for form in data.formats)
     roles = {key.casefold(): role for key, role in settings.items()} if is_long else {}
     matched: dict[str, FloatArray] = {}
     problems = []
@@ -157,13 +157,13 @@ def _match_names(
         if role is Role.UNUSED:
             continue
         if folded not in known:
-            hint = closest(meter, known.values())
-            message = (
-                f"{shown(meter)} is neither a station nor an external grid{hint or ';'} "
-                f"{'Otherwise add' if hint else 'add'} its row to the table of stations (for a "
-                f"transformer, with the technology import), or {format_setting(meter, 'unused')}"
+            remedy = closest(meter, known.values()) or (
+                "; add its row to the table of stations, for a transformer with the technology "
+                "import."
             )
-            problems.append(Problem(file, message))
+            message = f"{shown(meter)} is neither a station nor an external grid{remedy}"
+            skip = format_setting(meter, "unused")
+            problems.append(Problem(file, f"{message} To skip it, add {skip}"))
         elif known[folded] in matched:
             problems.append(Problem(file, f"{shown(meter)} has two spellings; keep one"))
         else:

@@ -20,7 +20,7 @@ from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows, number_columns
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping
     from pathlib import Path
 
     from gridpact.core.model.grid import Network
@@ -189,21 +189,24 @@ class _RowReader:
         grids = self._network.external_grids
         buses = np.array([self._ids[grid.bus] for grid in grids], dtype=np.int64)
         is_live = self._topology.supplied[buses] & [grid.in_service for grid in grids]
-        all_names = [grid.name.casefold() for grid in grids]
         for root in self._roots:
             own = np.flatnonzero(is_live & (self._topology.island[buses] == root)).tolist()
-            meters: Sequence[tuple[str, ...]] = [(name,) for name in self._transformers[root]]
-            if not meters:
-                meters = []
-                for grid in (grids[index] for index in own):
-                    name = grid.name.casefold()
-                    is_unique = name and all_names.count(name) == 1 and name not in self._names
-                    meters.append((*([grid.name] if is_unique else []), grid.external_grid_id))
-            for name in (names[-1] for names in meters if not self._transformers[root]):
-                if name.casefold() in self._names:
-                    message = f"{shown(name)} is also an external grid; rename the station"
-                    raise InputError([Problem(self._log.file, message)])
+            meters = [(name,) for name in self._transformers[root]] or map(self._name_grid, own)
             yield Island(tuple(meters), tuple(own))
+
+    def _name_grid(self, index: int) -> tuple[str, ...]:
+        """Return the names that an external grid's meter may have: its id, and its unique name."""
+        grids = self._network.external_grids
+        grid = grids[index]
+        if grid.external_grid_id.casefold() in self._names:
+            message = f"{shown(grid.external_grid_id)} is also an external grid; rename the station"
+            raise InputError([Problem(self._log.file, message)])
+        name = grid.name.casefold()
+        is_unique = sum(other.name.casefold() == name for other in grids) == 1
+        is_free = name not in {"", grid.external_grid_id.casefold(), *self._names}
+        if is_unique and is_free:
+            return grid.name, grid.external_grid_id
+        return (grid.external_grid_id,)
 
     def _find_bus(self, line: int, bus: str) -> int | None:
         matching = [self._ids[bus]] if bus in self._ids else self._named.get(bus, [])

@@ -50,7 +50,7 @@ class Cause(NamedTuple):
 
 
 _TEXTS = {
-    "no_reading": "{name} has no reading",
+    "no_reading": "{name} has no valid reading",
     "no_sun": "no solar plant has a credible reading",
     "no_intensity": "the intensity of the import is not known",
     "negative_remainder": "the stations of {name} would consume less than nothing",
@@ -123,7 +123,8 @@ def trace_stations(
     tracer.check_import_signs()
     result = tracer.collect()
     if np.isnan(result.incoming).all():
-        raise InputError([_explain_failure(result, cause) for cause in result.empty])
+        causes = sorted(result.empty, key=lambda cause: -int(result.empty[cause].sum()))
+        raise InputError([_explain_failure(result, cause) for cause in causes[:2]])
     return result
 
 
@@ -156,7 +157,7 @@ class _RegionTracer:
         self._is_good = np.ones((count, len(region.islands)), dtype=np.bool_)
         """Whether nothing has yet spoken against an island's slot, shape (T, I)."""
         self._empty: dict[Cause, BoolArray] = {}
-        self._incoming = np.full((count, len(self._stations)), np.nan, dtype=np.float32)
+        self._incoming = np.full((count, len(self._stations)), np.nan)
         self._street = self._incoming.copy()
         self._estimated_w = self._consumed_w = 0.0
         self._misfits = np.zeros((len(region.islands), 2), dtype=np.int64)
@@ -223,7 +224,7 @@ class _RegionTracer:
                 if gaps.any():
                     estimated[station.name] = gaps
         incoming = self._incoming[:, columns]
-        imported = (G_PER_KWH * by_island).astype(np.float32)[:, self._island[columns]]
+        imported = G_PER_KWH * by_island[:, self._island[columns]]
         return StationCarbon(
             stations=tuple(self._stations[i] for i in columns),
             starts_s=self._meters.starts_s,

@@ -88,8 +88,8 @@ def list_gaps(result: StationCarbon) -> list[str]:
         for cause, slots in result.empty.items()
     ]
     lines += [
-        f"{counted(int(slots.sum()), 'slot')} of {name} estimated, because it has no reading: "
-        + _describe_slots(result, slots)
+        f"{counted(int(slots.sum()), 'slot')} of {name} estimated, because it has no valid "
+        f"reading: {_describe_slots(result, slots)}"
         for name, slots in list(result.estimated.items())[:METERS_NAMED_MAX]
     ]
     if others := list(result.estimated)[METERS_NAMED_MAX:]:

@@ -142,6 +142,15 @@ def test_megawatts_are_not_taken_for_kilowatts(tmp_path):
         read(write(tmp_path, {"Zeit": times(), "Leistung [MW]": kwh(HOME)}))
 
 
+def test_megawatts_in_a_row_of_units_are_read_only_if_the_user_says_so(tmp_path):
+    path = tmp_path / "power.csv"
+    rows = (f"{time};{wh * 4e-6:.6f}" for time, wh in zip(times(), HOME, strict=True))
+    path.write_text("\n".join(["Zeit;Leistung", ";MW", *rows]), encoding="utf-8")
+    with pytest.raises(InputError, match="MW"):
+        read(path)
+    assert list(sums(read(path, {"unit": "mw"})).values()) == [sum(HOME)]
+
+
 def test_a_column_of_text_with_some_numbers_can_be_skipped(tmp_path):
     columns = {"Zeit": times(), "Import kWh": kwh(HOME), "Xyz": ["ab", "cd", "0"] * (COUNT // 3)}
     assert sums(read(write(tmp_path, columns), {"columns.Xyz": "unused"})) == {"/import": sum(HOME)}
