@@ -28,6 +28,8 @@ from gridpact.ledger.rules.witness import WITNESS_KEY, WitnessKey
 from gridpact.node.client.submission import wait_until_current
 
 NEXT = RULES_VERSION + 1
+GRANT, UPGRADE = NEXT - 6, NEXT - 5
+"""Numbers of the last two proposals, after one for each version from 8 on and for the witness."""
 CLOCK = "--rehearsal", 5400, "--term", "opening=8h", "--term", "gate=3h", "--term", "wait=2h"
 
 
@@ -59,7 +61,7 @@ def adopt(processes, office, partners, number, *change):
 
 
 def trade_upgrade_and_bill(processes, office, witness, third):
-    """Trade under rules 7 to 9, name a witness, and invoice 30 November with its confirmation."""
+    """Trade under rules 7 and later, name a witness, and invoice 30 November as confirmed."""
     processes.wait_until(lambda: wait_until_current(office / LEDGER))
     admit(office)
     run("community", "import", office, day_file(office.parent, day(29)))
@@ -69,7 +71,8 @@ def trade_upgrade_and_bill(processes, office, witness, third):
     assert Office.open(office).rules_version == 8
     adopt(processes, office, (witness, third), 2, "--witness", witness.name)
     processes.wait_until(lambda: read_value(witness, WITNESS_KEY, WitnessKey))
-    adopt(processes, office, (witness, third), 3, "--rules", 9)
+    for number, version in enumerate(range(9, NEXT), start=3):
+        adopt(processes, office, (witness, third), number, "--rules", version)
     wait_for_new_trades(processes, office)
     for home in (office, witness):
         run("community", "import", home, day_file(office.parent, day(30)))
@@ -106,10 +109,10 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
             trade_upgrade_and_bill(processes, office, second, third)
             propose("new", office, "--grant", "office=auditor")
             assert f"{old.name} (gridpact " in propose("new", office, "--rules", NEXT)
-            processes.wait_until(lambda: "proposal 5" in run("proposal", "list", second))
-            propose("approve", second, 5)
+            processes.wait_until(lambda: f"proposal {UPGRADE}" in run("proposal", "list", second))
+            propose("approve", second, UPGRADE)
             processes.wait_until(lambda: "needs 1 more" in run("proposal", "list", third))
-            assert "enacted" in propose("approve", third, 5)
+            assert "enacted" in propose("approve", third, UPGRADE)
             assert node.wait(HANG_S) == 1
         finally:
             node.kill()
@@ -118,6 +121,6 @@ def test_a_trading_network_upgrades_and_older_software_stops_until_it_follows(
 
         processes.start("upgraded", "node", old)
         processes.stop(third.name)  # From here on, every block needs the upgraded validator.
-        propose("approve", second, 4)
+        propose("approve", second, GRANT)
         processes.wait_until(lambda: "needs 1 more" in propose("list", old))
-        assert "proposal 4 by operator: enacted" in propose("approve", old, 4)
+        assert f"proposal {GRANT} by operator: enacted" in propose("approve", old, GRANT)
