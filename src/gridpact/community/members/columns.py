@@ -86,6 +86,7 @@ FIELDS = {
     "price ct/kWh": "price",
     "plant kW": "plant",
     "battery kW": "battery",
+    "CO2 g/kWh": "co2",
     **{key: key for key in (*_POINT_FIELDS, "technology", "bus", "household")},
 }
 """The fields to which a person can map a column, each with its key."""

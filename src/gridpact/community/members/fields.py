@@ -11,8 +11,9 @@ from decimal import Decimal
 
 from gridpact.community.member_types import Holding, Member
 from gridpact.community.members.fee_groups import format_groups
-from gridpact.community.members.sites import Site
+from gridpact.community.members.sites import FUELS, Site
 from gridpact.community.members.vat_statuses import format_statuses
+from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
@@ -41,6 +42,7 @@ SITE_LABELS = {
     "plant": Message("Power of the plant"),
     "battery": Message("Power of the battery"),
     "technology": Message("Technology"),
+    "co2": Message("CO₂ of the fuel"),
     "bus": Message("Bus in the grid model"),
     "household": Message("Household"),
 }
@@ -95,7 +97,8 @@ def format_details(member: Member, site: Site) -> dict[str, str]:
         "own": "yes" if member.is_own else "",
         "plant": _format_number(site.plant_w, 3) if site.plant_w or site.is_plant_stated else "",
         "battery": "" if site.battery_w is None else _format_number(site.battery_w, 3),
-        "technology": site.technology if site.plant_w else "",
+        "technology": site.technology if site.plant_w or site.technology in FUELS else "",
+        "co2": _format_factor(site),
         "bus": site.bus,
         "household": "yes" if site.is_household else "no",
     }
@@ -123,6 +126,13 @@ def count_points(fields: Fields) -> int:
     while f"point-{count}" in fields:
         count += 1
     return count
+
+
+def _format_factor(site: Site) -> str:
+    # A default stays empty, so that it follows a change of the fuel.
+    if site.co2_mg_per_kwh is None or site.co2_mg_per_kwh == FUEL_MG_PER_KWH.get(site.technology):
+        return ""
+    return _format_number(site.co2_mg_per_kwh, 3)
 
 
 def _format_day(day: date | None) -> str:

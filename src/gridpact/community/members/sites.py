@@ -9,6 +9,7 @@ from gridpact.community.members.cells import parse_answer, parse_number
 from gridpact.community.members.columns import column_key
 from gridpact.community.members.row_groups import find_row
 from gridpact.core.errors import shown
+from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.model.certificate_schemes import RENEWABLE
 from gridpact.core.text.translation import Message, Plain
 from gridpact.energy.tables.fixed_point import ONE
@@ -17,19 +18,27 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.community.members.rows import Row
+    from gridpact.ledger.carbon.fuels import Fuel
     from gridpact.ledger.rules.device_limits import Rating
 
 DEFAULT_TECHNOLOGY = "pv-rooftop"
+FUELS = (*FUEL_MG_PER_KWH, "other")
+TECHNOLOGIES = (*RENEWABLE, *FUELS)
 PLANT_KW_MAX = 100_000
+CO2_G_PER_KWH_MAX = 2_000
 _NAMES = {
     "plant": ("plant", "plant power", "anlage", "anlagenleistung", "engpassleistung"),
     "battery": ("battery", "battery power", "batterie", "speicher", "speicherleistung"),
     "technology": ("technology", "technologie"),
+    "co2": ("co2", "co₂"),
     "bus": ("bus", "netzknoten"),
     "household": ("household", "haushalt", "haushaltskunde"),
 }
 """The columns that a trading community and an organiser's market read."""
 _KILOWATTS = re.compile(r"(?<![a-z])kwp?(?![a-z])", re.IGNORECASE)
+_GRAMS = re.compile(r"(?<![a-z])g[ /_]*(?:(?:per|pro|je)[ _])?kwh(?![a-z])", re.IGNORECASE)
+_UNITS = {"plant": _KILOWATTS, "battery": _KILOWATTS, "co2": _GRAMS}
+_GERMAN_FUELS = {"erdgas": "gas", "öl": "oil", "heizöl": "oil"}
 
 
 class Site(NamedTuple):
@@ -44,6 +53,16 @@ class Site(NamedTuple):
     """Total discharging power of the member's batteries; None if it is not stated."""
     is_plant_stated: bool = False
     """Whether the office has stated `plant_w`, even as 0. Only then can it limit offers."""
+    co2_mg_per_kwh: int | None = None
+    """Emission factor of a plant that burns a fuel; None if it is not stated."""
+    is_technology_stated: bool = False
+    """Whether a cell names `technology`. Only then can it end a stored fuel."""
+
+    def apply_fuel(self, fuel: Fuel | None) -> Site:
+        """Return the site with a fuel, which outranks the technology of a registered plant."""
+        if fuel is None or not fuel.technology:
+            return self
+        return self._replace(technology=fuel.technology, co2_mg_per_kwh=fuel.mg_per_kwh)
 
     def apply_rating(self, rating: Rating) -> Site:
         """Return the site with the power that the office has registered for it."""
@@ -54,7 +73,7 @@ class Site(NamedTuple):
 
 
 def find_site_columns(header: Sequence[str], keys: Sequence[str]) -> dict[str, str]:
-    """Return the names of the site columns that a table has. Power needs its unit in the name.
+    """Return the names of the site columns that a table has. Numbers need their unit in the name.
 
     >>> keys = ["plant", "bus"]
     >>> find_site_columns(["Name", "Anlage (kWp)", "Bus"], keys), find_site_columns(["plant"], keys)
@@ -64,14 +83,15 @@ def find_site_columns(header: Sequence[str], keys: Sequence[str]) -> dict[str, s
         key: name
         for name in header
         for key in keys
-        if column_key(_KILOWATTS.sub(" ", name)) in map(column_key, _NAMES[key])
-        and (key in {"plant", "battery"}) == bool(_KILOWATTS.search(name))
+        for unit in [_UNITS.get(key, _KILOWATTS)]
+        if column_key(unit.sub(" ", name)) in map(column_key, _NAMES[key])
+        and (key in _UNITS) == bool(unit.search(name))
     }
 
 
 def read_site(name: str, rows: Sequence[Row]) -> Site:
     """Read the site from a member's rows, and report cells that contradict each other."""
-    for key in ("technology", "bus"):
+    for key in ("technology", "co2", "bus"):
         first = find_row(rows, key).text(key)
         for row in rows:
             if row.text(key) not in {"", first}:
@@ -81,14 +101,39 @@ def read_site(name: str, rows: Sequence[Row]) -> Site:
                 )
     rule = Message("0 to {limit} kW", limit=Plain(PLANT_KW_MAX))
     technology = find_row(rows, "technology").read(
-        "technology", _parse_technology, DEFAULT_TECHNOLOGY, ", ".join(RENEWABLE)
+        "technology", _parse_technology, "", ", ".join(TECHNOLOGIES)
     )
+    # An empty cell means the fuel's default, but a table without the column keeps a stored factor.
+    default = FUEL_MG_PER_KWH.get(technology) if "co2" in rows[0].cells else None
+    co2_rule = Message("a whole number from 0 to {limit}", limit=Plain(CO2_G_PER_KWH_MAX))
+    co2_mg_per_kwh = find_row(rows, "co2").read("co2", _parse_factor_mg, default, co2_rule)
     plant_w, battery_w = (_sum_power_w(rows, key, rule) for key in ("plant", "battery"))
     answers = {row.read("household", parse_answer, None, Message("yes or no")) for row in rows}
     if answers >= {True, False}:
         rows[-1].reject(f"{name} is a household in one row but not in another; correct one")
     bus, is_household = find_row(rows, "bus").text("bus"), False not in answers
-    return Site(plant_w or 0, technology, bus, is_household, battery_w, plant_w is not None)
+    return Site(
+        plant_w=plant_w or 0,
+        technology=technology or DEFAULT_TECHNOLOGY,
+        bus=bus,
+        is_household=is_household,
+        battery_w=battery_w,
+        is_plant_stated=plant_w is not None,
+        co2_mg_per_kwh=co2_mg_per_kwh,
+        is_technology_stated=bool(technology),
+    )
+
+
+def check_factor(site: Site) -> Message | None:
+    """Return the reason why a site's emission factor does not fit its technology, if any."""
+    if site.technology not in FUELS and site.co2_mg_per_kwh:
+        return Message(
+            "Only a plant that burns a fuel has a value for CO2 g/kWh. Remove the value, or choose "
+            "gas, oil or other as the technology."
+        )
+    if site.technology == "other" and site.co2_mg_per_kwh is None:
+        return Message("The technology “other” has no default. Enter its CO2 g/kWh.")
+    return None
 
 
 def _sum_power_w(rows: Sequence[Row], key: str, rule: Message) -> int | None:
@@ -104,5 +149,14 @@ def _parse_power_w(text: str) -> int | None:
     return int(kilowatts * 1000 // ONE)
 
 
+def _parse_factor_mg(text: str) -> int | None:
+    grams = parse_number(text)
+    # A fraction such as 0.45 is more likely meant in kilograms.
+    if grams is None or grams % ONE or not 0 <= grams <= CO2_G_PER_KWH_MAX * ONE:
+        return None
+    return int(grams * 1000 // ONE)
+
+
 def _parse_technology(text: str) -> str | None:
-    return text.casefold() if text.casefold() in RENEWABLE else None
+    name = _GERMAN_FUELS.get(text.casefold(), text.casefold())
+    return name if name in TECHNOLOGIES else None

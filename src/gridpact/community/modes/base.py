@@ -48,6 +48,7 @@ class SitePlan(NamedTuple):
     """Bus of the grid model by member id; empty without a model."""
     instructions: Sequence[tuple[Person, dict[str, Any]]] = ()
     warnings: Sequence[str | Message | Problem] = ()
+    findings: Sequence[Finding] = ()
 
 
 class Mode(ABC):

@@ -21,6 +21,7 @@ from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
 from gridpact.community.trading.agents import plan_site_instructions
 from gridpact.community.trading.connections import plan_connections
+from gridpact.community.trading.fuels import plan_fuels
 from gridpact.community.trading.grid_limits import plan_grid_rules, plan_routes
 from gridpact.community.trading.market_days import (
     list_deferred_days,
@@ -46,7 +47,7 @@ class Trading(Mode):
 
     name = "trading"
     setting_keys = frozenset(("terms", "certificates", "sharing_from", "billing", "netting"))
-    site_fields = ("plant", "battery", "technology", "bus")
+    site_fields = ("plant", "battery", "technology", "co2", "bus")
     correction_note = Message(
         "Correction: a member's readings or participation on those days changed later, "
         "which can affect every member's share."
@@ -83,6 +84,7 @@ class Trading(Mode):
 
     def plan_sites(self, people: Sequence[Person], entries: Sequence[TableEntry]) -> SitePlan:
         office, instructions = self.office, []
+        entries, fuels, findings = plan_fuels(office, people, entries)
         tasks, buses, warnings = plan_connections(office, people, entries)
         for person, entry in zip(people, entries, strict=False):
             # While the registered power stays, so does a member's own figure for its forecasts.
@@ -97,8 +99,8 @@ class Trading(Mode):
                     warnings.append(step)
         # The choice comes first, because several validators accept it only before any meter.
         choice, notes = plan_grid_rules(office)
-        tasks = [*choice, *tasks, *plan_routes(office, people, buses, choice)]
-        return SitePlan(tasks, buses, instructions, [*warnings, *notes])
+        tasks = [*choice, *tasks, *fuels, *plan_routes(office, people, buses, choice)]
+        return SitePlan(tasks, buses, instructions, [*warnings, *notes], findings)
 
     def get_first_day(self) -> date:
         return max(super().get_first_day(), self._get_first_settled_day())

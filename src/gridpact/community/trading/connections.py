@@ -13,6 +13,7 @@ import msgspec
 from nacl.utils import random
 
 from gridpact.community.members.keys import plan_key_change
+from gridpact.community.members.sites import FUELS
 from gridpact.community.office import MARKET, OFFICE, Task
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.community.trading.unit_limits import plan_unit_limits
@@ -106,7 +107,7 @@ def plan_connections(
             body = RegisterMeter(meter, key, person.id, reporter, 0)
             results.append(Task(Kind.REGISTER_METER, body, None, f"meter of {person.member.name}"))
         results += plan_unit_limits(office, person, entry.site.plant_w)
-        if zone is not None:
+        if zone is not None and entry.site.technology not in FUELS:
             results += _plan_plant(office, zone, person, entry.site)
     for person in people:
         has_meter = person.member.holdings or party_key(name_meter(person.id)) in office.entries

@@ -9,6 +9,7 @@ from gridpact.community.member_types import Person
 from gridpact.community.members.sites import DEFAULT_TECHNOLOGY, PLANT_KW_MAX, Site
 from gridpact.community.office import MARKET, Office
 from gridpact.community.trading.agents import read_instructions
+from gridpact.community.trading.fuels import read_fuel
 from gridpact.community.trading.unit_limits import read_rating, read_registered_w
 from gridpact.core.errors import InputError
 from gridpact.core.model.certificates import Device
@@ -31,6 +32,7 @@ def read_sites(office: Office, people: Sequence[Person]) -> dict[str, Site]:
             plant_w = _read_instructed_power_w(office, person) or plant_w
         technology = device.terms.technology if device else DEFAULT_TECHNOLOGY
         site = Site(plant_w, technology, buses.get(person.id, ""))
+        site = site.apply_fuel(read_fuel(office, person.id))
         sites[person.id] = site.apply_rating(read_rating(office, person.id))
     return sites
 

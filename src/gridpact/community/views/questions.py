@@ -19,6 +19,7 @@ from gridpact.community.views.corrections.questions import list_timeline_questio
 from gridpact.community.views.members.fee_questions import ask_about_fees
 from gridpact.community.views.members.questions import (
     ask_about_columns,
+    ask_about_fuels,
     ask_about_plants,
     ask_about_terms,
 )
@@ -58,6 +59,7 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_grid_prices(office),
         *ask_about_price_changes(office),
         *ask_about_plants(office, people),
+        *ask_about_fuels(office, people),
         *ask_about_overlaps(office.folder, people),
         *ask_about_devices(office, people),
         *ask_about_totals(office, people),

@@ -330,6 +330,7 @@ def _check_update(office: Office, update: Update) -> list[Finding]:
             Finding("column_doubtful", Level.CONFIRM, item.message, item.is_advisory)
             for item in update.questions
         ),
+        *update.findings,
         *list_findings("member_incomplete", Level.CONFIRM, update.obstacles),
         *list_findings("member_remark", Level.WARNING, update.remarks),
         *list_findings("member_remark", Level.NOTE, update.notes),

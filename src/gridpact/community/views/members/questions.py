@@ -12,11 +12,13 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.ledger_days import list_ended_days
 from gridpact.community.member_types import key_of
 from gridpact.community.members.column_mapping import FEE, ColumnQuestion
+from gridpact.community.members.sites import DEFAULT_TECHNOLOGY
 from gridpact.community.members.terms import split_by_price
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, command_line
 from gridpact.community.question_types import Question
 from gridpact.community.readings.day_prices import first_unbilled_day
+from gridpact.community.readings.night_feed_in import find_night_producers
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.tariffs.steps import convert_tariffs
 from gridpact.community.views.members.fee_questions import ask_about_groups
@@ -197,6 +199,28 @@ def ask_about_plants(office: Office, people: Sequence[Person]) -> Iterator[Quest
         unknown[0].id if len(unknown) == 1 and not covered else "",
         changes_documents=False,
     )
+
+
+def ask_about_fuels(office: Office, people: Sequence[Person]) -> Iterator[Question]:
+    """Yield a question for each plant that counts as solar, but feeds in at night."""
+    mode = get_mode(office)
+    is_relevant = office.market.carbon is not None or office.settings.certificates
+    if "technology" not in mode.site_fields or not is_relevant:
+        return
+    ids = find_night_producers(office)
+    producers = [person for person in people if person.id in ids]
+    sites = mode.read_sites(producers)
+    for person in producers:
+        site = sites[person.id]
+        if site.technology == DEFAULT_TECHNOLOGY and not site.battery_w:
+            text = Message(
+                "{name} has fed in on several nights, but counts as a solar plant without a "
+                "battery. If the plant burns a fuel, enter that as its technology. If the member "
+                "has a battery, enter its power.",
+                name=person.member.name,
+            )
+            finding = Finding("night_feed_in", Level.WARNING, text)
+            yield Question(f"fuel:{person.id}", finding, member=person.id, changes_documents=False)
 
 
 def _name_some(separator: str, names: Sequence[str | Message]) -> Message:

@@ -10,12 +10,12 @@ from gridpact.community.member_types import Person
 from gridpact.community.members.cells import escape_formula
 from gridpact.community.members.fee_groups import format_groups
 from gridpact.community.members.fields import SITE_LABELS, format_details, format_point
+from gridpact.community.members.sites import TECHNOLOGIES
 from gridpact.community.members.vat_statuses import format_statuses
 from gridpact.community.modes.base import PRICE_FIELDS
 from gridpact.community.modes.lookup import find_mode, get_mode
 from gridpact.community.office import Office
 from gridpact.community.settings import Settings
-from gridpact.core.model.certificate_schemes import RENEWABLE
 from gridpact.core.text.translation import Message, Translator
 
 # Names and values are those that the reader knows, so they are not in the translation catalogue.
@@ -39,6 +39,7 @@ _HEADERS = {
     "plant": ("Plant kW", "Anlage kWp"),
     "battery": ("Battery kW", "Speicher kW"),
     "technology": ("Technology", "Technologie"),
+    "co2": ("CO2 g/kWh", "CO2 g/kWh"),
     "bus": ("Bus", "Netzknoten"),
     "household": ("Household", "Haushalt"),
     "iban": ("IBAN", "IBAN"),
@@ -81,6 +82,7 @@ HINTS = {
     "price": Message("Empty means the tariff's price, or else the common one."),
     "plant": Message("For forecasts and certificates. With the battery, it limits offers."),
     "battery": Message("The power at which it discharges, not its capacity."),
+    "co2": Message("Per kWh of electricity. Empty means the default for gas or oil."),
     "bus": Message("Required if the community has a grid model."),
     "iban": Message("For direct debits and payouts."),
     "holder": Message("Only if it is not the member."),
@@ -121,7 +123,7 @@ def tabulate_members(office: Office, people: Sequence[Person], translator: Trans
                 cells |= {key: _GERMAN_VALUES[cells[key]] for key in choices if cells[key]}
             rows.append([cells[key] for key in keys])
             # The reader sums the power of all rows.
-            details |= {"plant": "", "battery": "", "technology": ""}
+            details |= {"plant": "", "battery": "", "technology": "", "co2": ""}
     return rows
 
 
@@ -184,6 +186,6 @@ def _list_choices(settings: Settings, translator: Translator) -> dict[str, Seque
         "direction": words[:3],
         "state": words[3:8],
         "household": words[8:],
-        "technology": list(RENEWABLE),
+        "technology": TECHNOLOGIES,
         "vat": list(_name_statuses(settings, translator).values()),
     }

@@ -23,6 +23,7 @@ _LABELS = {
     "price ct/kWh": Message("Own price in cents"),
     "plant kW": Message("Power of the plant in kW"),
     "battery kW": Message("Power of the battery in kW"),
+    "CO2 g/kWh": Message("CO₂ of the fuel in g/kWh"),
     "consumption point": Message("Metering point for consumption"),
     "generation point": Message("Metering point for feed-in"),
 }

@@ -101,6 +101,11 @@ _REMEDIES = {
         Message("Show members"),
         "/office/members",
     ),
+    "night_feed_in": (
+        Message("A solar plant feeds in at night"),
+        Message("Show members"),
+        "/office/members",
+    ),
     "device_differs": (
         Message("A member's meter reader differs"),
         Message("Show readings"),

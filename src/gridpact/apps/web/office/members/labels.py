@@ -37,6 +37,9 @@ TECHNOLOGIES = {
     "hydro": Message("Hydropower"),
     "biomass": Message("Biomass"),
     "geothermal": Message("Geothermal"),
+    "gas": Message("Natural gas"),
+    "oil": Message("Oil or diesel"),
+    "other": Message("Another fuel"),
 }
 HOUSEHOLDS = {"yes": Message("Yes"), "no": Message("No")}
 _CHOICES = {
@@ -68,7 +71,7 @@ def describe_value(key: str, text: str, currency: str) -> Value:
         return " ".join(text[start : start + 4] for start in range(0, len(text), 4))
     prices = ("price", "buy_below", "sell_above", "buy_quote", "sell_quote")
     units = dict.fromkeys(prices, get_price_unit(currency))
-    units |= {"percent": "%", "share": "%", "plant": "kW", "battery": "kW"}
+    units |= {"percent": "%", "share": "%", "plant": "kW", "battery": "kW", "co2": "g/kWh"}
     if key in units:
         return Message("{number} {unit}", number=Decimal(text), unit=units[key])
     return text

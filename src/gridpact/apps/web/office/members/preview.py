@@ -18,6 +18,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
+from gridpact.ledger.carbon.fuels import Fuel, SetFuel, fuel_key
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
 from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
 
@@ -103,6 +104,9 @@ def build_preview(office: Office, update: Update) -> Preview:
 def _plan_sites(office: Office, sites: dict[str, Site], update: Update) -> dict[str, Site]:
     """Return each member's plant and bus after an update; an empty cell removes no plant."""
     planned = defaultdict(Site, sites)
+    if replaced := [fuel_key(t.body.owner) for t in update.tasks if isinstance(t.body, SetFuel)]:
+        # A plant that loses its fuel has its registered technology again.
+        office = office.with_changes(dict.fromkeys(replaced))
     planned |= get_mode(office).read_sites(update.people)
     for member_id, bus in update.buses.items():
         planned[member_id] = planned[member_id]._replace(bus=bus)
@@ -118,6 +122,8 @@ def _plan_sites(office: Office, sites: dict[str, Site], update: Update) -> dict[
             planned[body.owner] = planned[body.owner]._replace(plant_w=payload.p_max_w)
         elif isinstance(body, SetRating) and isinstance(payload, Rating):
             planned[body.owner] = planned[body.owner].apply_rating(payload)
+        elif isinstance(body, SetFuel) and isinstance(payload, Fuel):
+            planned[body.owner] = planned[body.owner].apply_fuel(payload)
     return planned
 
 

@@ -21,7 +21,12 @@ from gridpact.community.members.fields import (
     count_points,
 )
 from gridpact.community.members.rows import Row, read_holdings
-from gridpact.community.members.sites import PLANT_KW_MAX, read_site
+from gridpact.community.members.sites import (
+    CO2_G_PER_KWH_MAX,
+    PLANT_KW_MAX,
+    check_factor,
+    read_site,
+)
 from gridpact.community.members.table import MemberReader, TableEntry
 from gridpact.community.members.terms import point_id
 from gridpact.community.modes.lookup import find_mode
@@ -58,6 +63,7 @@ _RULES = {
     "country": Message("Enter a country code such as AT or DE."),
     "point": Message("Enter the metering point with all its letters and digits."),
     "percent": Message("Enter a whole number from 1 to 100."),
+    "co2": Message("Enter a whole number from 0 to {limit}.", limit=CO2_G_PER_KWH_MAX),
     "share": Message("Enter a number from 0 to 100."),
     "price": Message("Enter a realistic price per kWh in cents, such as 12.5."),
     **dict.fromkeys(
@@ -117,6 +123,8 @@ def read_fields(
     has_vat_id = find_mode(settings.market).allows_reverse_charge(settings)
     reader = MemberReader(settings.country, profile, has_vat_id, [])
     member, site = reader.read(name, rows, holdings), read_site(name, rows)
+    if not problems and site.is_technology_stated and (fault := check_factor(site)):
+        problems.append(Problem("co2", fault))
     errors = (*_check_details(member, fields), *_check_points(name, holdings, others))
     if problems := problems + [Problem(field, text) for field, text in errors]:
         raise InputError(problems)

@@ -47,6 +47,7 @@ from gridpact.community.trading.agents import read_instructions, send_instructio
 from gridpact.community.trading.connections import write_buses
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
+from gridpact.ledger.carbon.fuels import Fuel, SetFuel
 from gridpact.ledger.certificates.keys import listed_key, zone_key
 from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
 from gridpact.ledger.days.types import SetMembership, SettleDay
@@ -60,6 +61,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.database.ended_holdings import EndedHoldings
+    from gridpact.community.findings import Finding
     from gridpact.community.member_types import Member, Person
     from gridpact.community.members.column_mapping import ColumnMapping, ColumnQuestion
     from gridpact.community.members.table import MemberTable, TableEntry
@@ -100,6 +102,8 @@ class Update(NamedTuple):
     """The members' values before the change, by which an older table is recognised later."""
     notes: Sequence[Message] = ()
     """Remarks on members that do not change. They were warnings when those were entered."""
+    findings: Sequence[Finding] = ()
+    """The findings on changed fuels."""
 
     @property
     def corrections(self) -> list[str]:
@@ -198,7 +202,7 @@ def plan_update(
         days = {day for day in days if day >= min(affected_from.values())}
     elif not tasks:
         days -= open_days - find_stale_days(office, people).keys()
-    connecting, buses, instructions, warnings = mode.plan_sites(people, entries)
+    connecting, buses, instructions, warnings, findings = mode.plan_sites(people, entries)
     tasks, remarks = [*tasks, *connecting], [*warnings]
     try:
         require_issued(office)
@@ -222,9 +226,14 @@ def plan_update(
             plants[task.body.owner] = f"; plant of {task.payload.p_max_w / 1000:g} kW"
         elif isinstance(task.body, SetRating) and isinstance(task.payload, Rating):
             plants[task.body.owner] = _describe_rating(task.payload)
+    fuels = {
+        task.body.owner: f"; fuel: {task.payload.technology or 'none'}"
+        for task in tasks
+        if isinstance(task.body, SetFuel) and isinstance(task.payload, Fuel)
+    }
     old_buses = read_buses(office.folder) if buses else {}
     moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
-    touched = {*plants, *moves, *with_new_terms}
+    touched = {*plants, *fuels, *moves, *with_new_terms}
     billed = set(filter(office.settings.bills_day, open_days))
     waiting = {day: names for day, names in settlement.waiting.items() if day in billed}
     ended = plan_records(office, known, people)
@@ -243,6 +252,7 @@ def plan_update(
                 (
                     differences := describe_differences(before[person.id], person.member)
                     + plants.get(person.id, "")
+                    + fuels.get(person.id, "")
                     + moves.get(person.id, "")
                 )
                 or person.id in with_new_terms
@@ -256,6 +266,7 @@ def plan_update(
         ended=ended,
         tariffs=office.planned_tariffs,
         replaced=list_replaced_values(office, known, people, is_table=False),
+        findings=findings,
     )
 
 
