@@ -63,7 +63,7 @@ class ImportReadings(Action[Import, list[Path]]):
         )
         require_past(plan, today, self.files)
         findings = check_import(office, plan)
-        digest = compute_digest((plan.digests, plan.days, plan.changes))
+        digest = compute_digest((plan.digests, plan.days, plan.changes, *plan.intensities.days))
         return Plan(plan, findings, digest, needs_key=bool(plan.tasks))
 
     def apply(self, session: Session, preview: Import) -> ActionOutcome[list[Path]]:
@@ -75,6 +75,13 @@ class ImportReadings(Action[Import, list[Path]]):
             "Readings imported. {count} days are complete.",
             count=len(preview.settled),
         )
+        if preview.intensities.findings:
+            signed = Message(
+                "Carbon intensities imported for {count} day.",
+                "Carbon intensities imported for {count} days.",
+                count=len(preview.intensities.days),
+            )
+            summary = join_messages(" ", summary if preview.span else "", signed)
         return ActionOutcome(keep_findings(session.office, preview), summary)
 
 

@@ -58,6 +58,8 @@ def inbox(
     for finding in runner.findings:
         typer.echo(str(finding) if finding.level == "note" else f"! {finding}")
     for name, result in report.imported.items():
+        if result.intensities.findings:  # They have said everything about this file.
+            continue
         days = counted(len(result.days), "day")
         progress = get_mode(office).imported_state
         typer.echo(f"{name}: {days} with new readings; {len(result.settled)} {progress}")

@@ -39,6 +39,8 @@ def import_(
     It first shows each member's energy beside the usual amount, and on a terminal asks about
     outliers. The same file twice changes nothing. A corrected file changes the days that differ.
 
+    A community that accounts for carbon also takes a published series of the grid's intensity.
+
     In the witness's folder, it stores the files' values for the comparison with the ledger.
 
     Example: `gridpact community import sonnfeld 2026-11-03.csv`
@@ -87,7 +89,8 @@ def import_(
     span = f", {plan.days[0]} to {plan.days[-1]}" if plan.days else ""
     days = counted(len(plan.days), "day")
     progress = get_mode(office).imported_state
-    typer.echo(f"{days} with new readings{span}; {len(plan.settled)} {progress}")
+    if plan.span or not plan.intensities.findings:
+        typer.echo(f"{days} with new readings{span}; {len(plan.settled)} {progress}")
     if dry_run:
         runner.check_strict(planned)
         typer.echo(DRY_RUN)

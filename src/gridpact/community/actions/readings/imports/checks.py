@@ -22,6 +22,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
         *plan.shapes,
         *plan.unbilled.findings,
+        *plan.intensities.findings,
         *list_findings("other_community", Level.CONFIRM, plan.foreign),
         *list_findings("readings_replaced", replacement_level, plan.replacements),
         *list_findings("repeated_file", Level.WARNING, plan.repeats),

@@ -74,6 +74,7 @@ from gridpact.community.readings.versions import (
     describe_replacements,
     describe_unknown_age,
 )
+from gridpact.community.trading.intensities import is_series_file, plan_intensities
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
@@ -107,7 +108,7 @@ def import_of(
     mapped: Sequence[FormatProfile] = (),
     parsed: Mapping[Path, Content] | None = None,
 ) -> Import:
-    """Read meter files and plan the ledger transactions for them.
+    """Read meter files and series of carbon intensities, and plan the ledger transactions.
 
     Args:
         files: meter files, or folders that contain them.
@@ -130,9 +131,14 @@ def import_of(
     plan = _create_empty_plan(examine_unbilled(office, contents))._replace(
         doubts=[*skipped_files], digests=digests, cancellations=cancellations
     )
+    series = [path for path in files if path not in contents and is_series_file(office, path)]
+    intensities = plan_intensities(office, series)
+    plan = plan._replace(intensities=intensities, tasks=[*intensities.tasks])
+    files = [path for path in files if path not in series]
     files = [path for path in files if path not in contents or contents[path].curves]
     if not files:
-        _require_usable_messages(contents, plan.unbilled)
+        if contents or not series:
+            _require_usable_messages(contents, plan.unbilled)
         return plan
     options = ReadOptions(
         office.settings.time_zone,
@@ -277,7 +283,8 @@ class _Planner:
             estimated=find_estimated_days(office, people, energies),
             marks=find_marks(office, people, list(filter(bills_day, self.readings.days)), energies),
             doubts=warnings,
-            tasks=tasks,
+            # Intensities come first, because a day can become final with its readings.
+            tasks=[*plan.intensities.tasks, *tasks],
             changes=list(corrections(office, people, tasks)),
             totals=sum_updates(office, new),
             replaces=replaces_readings(office, energies),

@@ -53,6 +53,7 @@ from gridpact.community.readings.inbox import (
     read_file_state,
     scan_inbox,
 )
+from gridpact.community.trading.intensities import is_series_file
 from gridpact.core.errors import InputError
 from gridpact.core.files import make_folder
 from gridpact.energy.metering.messages.assembly import find_days
@@ -108,7 +109,7 @@ def process_inbox(
     make_folder(folder / INBOX)
     inbox_pass = _InboxPass(office, unlock, clock.today(office, now_s))
     report, held_before = inbox_pass.report, inbox_pass.held_before
-    messages, statements = {}, {}
+    messages, statements, tables = {}, {}, {}
     for path, state in scan_inbox(folder).items():
         if not is_complete(state, now_s, min_age_s):
             report.arriving.append(path.name)
@@ -116,10 +117,14 @@ def process_inbox(
             inbox_pass.hold_eda_message(path, state, (unused or {}).get(path.name))
         elif is_message_file(path):
             messages[path] = state
+        elif is_series_file(office, path):  # first, because readings can make its days final
+            inbox_pass.import_table(path, state)
         elif resemblance := classify_file(office, path):
             statements[path] = state, resemblance
         else:
-            inbox_pass.import_table(path, state)
+            tables[path] = state
+    for path, state in tables.items():
+        inbox_pass.import_table(path, state)
     inbox_pass.import_messages(messages)
     session = Session(office, clock.today(office, now_s), clock.now(office, now_s), unlock)
     inbox_pass.book_statements(statements, session)
@@ -363,6 +368,7 @@ class _InboxPass:
                 for finding in check_import(office, outcome)
                 if (finding.level is Level.WARNING and finding.code not in _ROUTINE)
                 or finding.code == "message_not_billed"  # as for a file without readings
+                or finding in outcome.intensities.findings
             )
             if outcome.tasks:
                 office.write(outcome.tasks, self._unlock())

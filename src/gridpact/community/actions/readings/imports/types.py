@@ -11,6 +11,7 @@ from gridpact.community.readings.gaps import (
     describe_waiting,
 )
 from gridpact.community.readings.quality import Marks, describe_ignored
+from gridpact.community.trading.intensities import IntensityImport
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -89,6 +90,8 @@ class Import(NamedTuple):
     cancellations: list[Path]
     """The files with cancellations, among the messages or in another folder's archive."""
     unbilled: Unbilled
+    intensities: IntensityImport = IntensityImport()
+    """The part for series of carbon intensities, whose transactions are among `tasks`."""
 
     @property
     def gross_values(self) -> list[Message]:
