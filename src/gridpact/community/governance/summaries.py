@@ -36,6 +36,7 @@ from gridpact.ledger.policy.moves import find_move_proposal
 from gridpact.ledger.policy.office import find_policy_proposal, get_deputy, list_takeovers
 from gridpact.ledger.policy.oversight import find_oversight_proposal
 from gridpact.ledger.policy.prices import find_price_proposal
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, get_terms
 from gridpact.ledger.rules.witness import get_witness
@@ -64,6 +65,7 @@ _PRICES = {
     "feed_in": Message("the feed-in price"),
     "network_fee": Message("the network fee"),
 }
+_TERMS = {**_PRICES, "carbon": Message("the grid's emission factor")}
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,7 +128,10 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
         proposal.number,
         proposal.proposer,
         state,
-        [*_describe_terms(request.changes, replaced, zone), *_describe(view, proposal)],
+        [
+            *_describe_terms(request.changes, replaced, zone, view.genesis.markets[0]),
+            *_describe(view, proposal),
+        ],
         make_printable(request.reason),
         *votes,
         undecided,
@@ -155,7 +160,8 @@ def _warn_of_terms(
     previous = get_terms(view, first.market, first.start_s - 1)
     if previous is None or previous.start_s >= first.start_s:
         previous = replaced[0]  # The market's first terms have no day before.
-    return [finding.message for finding in check_new_terms(first, replaced[0], previous, today)]
+    findings = check_new_terms(first, replaced[0], previous, today, view.genesis.markets[0])
+    return [finding.message for finding in findings]
 
 
 def _warn_of_faults(view: StoreView, changes: Changes, *, is_open: bool) -> Message | None:
@@ -240,17 +246,20 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
 
 
 def _describe_terms(
-    changes: Changes, replaced: list[MarketTerms], zone: tzinfo
+    changes: Changes, replaced: list[MarketTerms], zone: tzinfo, market: Market
 ) -> Iterator[Message]:
     """Describe how proposed market terms differ from the terms that they would replace."""
     for terms in changes.terms:
         before = TermsHistory(replaced).at(terms.start_s) if replaced else None
-        old, day = _list_values(before, zone) if before else {}, date.fromisoformat(terms.first_day)
-        for name, text in _list_values(terms, zone).items():
+        old, day = (
+            _list_values(before, zone, market) if before else {},
+            date.fromisoformat(terms.first_day),
+        )
+        for name, text in _list_values(terms, zone, market).items():
             if text != old.get(name):
                 yield Message(
                     "Change {term} from {old} to {new}, starting on {day}",
-                    term=_PRICES.get(name, name),
+                    term=_TERMS.get(name, name),
                     old=old.get(name, "-"),
                     new=text,
                     day=day,
@@ -262,11 +271,13 @@ def _describe_terms(
             yield Message("Cancel the terms that would start on {day}", day=day)
 
 
-def _list_values(terms: MarketTerms, zone: tzinfo) -> dict[str, str | Message]:
+def _list_values(terms: MarketTerms, zone: tzinfo, market: Market) -> dict[str, str | Message]:
     """Return all values of the market terms, so that voters see every change."""
-    texts = format_terms(terms)
+    texts = format_terms(terms, market)
     values: dict[str, str | Message] = dict(texts)
     values |= {name: Message("{price} ct/kWh", price=Decimal(texts[name])) for name in _PRICES}
+    if "carbon" in texts:
+        values["carbon"] = Message("{grams} g/kWh", grams=Decimal(texts["carbon"]))
     fields = asdict(terms) | (asdict(terms.timetable) if terms.timetable else {})
     fields["region"] = terms.fee_region
     values["start_offset_s"] = str(

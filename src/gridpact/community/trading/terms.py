@@ -147,7 +147,7 @@ def check_new_terms(
     replaced: MarketTerms,
     previous: MarketTerms,
     today: date,
-    market: Market | None = None,
+    market: Market,
 ) -> Iterator[Finding]:
     """Ask about likely typing mistakes in new terms.
 
@@ -164,7 +164,7 @@ def check_new_terms(
     yield from check_start(Message("Market terms"), first_day, today, last_change)
 
 
-def _list_amounts(terms: MarketTerms, market: Market | None) -> dict[str, Decimal]:
+def _list_amounts(terms: MarketTerms, market: Market) -> dict[str, Decimal]:
     """Return the terms that are plain numbers, except for a deadline, which costs no money."""
     return {
         key: Decimal(text)

@@ -54,7 +54,7 @@ from gridpact.operations.view import StoreView
 
 PATH = "/network/proposals"
 _GUARDS = [only(Role.OPERATOR)]
-_PRICES = ("retail", "feed_in", "network_fee")
+_TERMS = ("retail", "feed_in", "network_fee", "carbon")
 _UPLOAD_BYTES_MAX = 2**16
 _NOBODY = "(nobody)"
 """The choice that removes the witness; no validator can have this name."""
@@ -125,7 +125,7 @@ def _read_draft(form: Form, folder: Path, view: StoreView, candidate: bytes) -> 
     day = form.read_date("start", required=kind == "terms")
     choices: dict[str, Any] = {}
     if kind == "terms":
-        prices = {name: form.read_text(name) for name in _PRICES}
+        prices = {name: form.read_text(name) for name in _TERMS}
         choices["terms"] = {name: text for name, text in prices.items() if text}
     elif kind == "admit":
         choices["admit"] = _read_candidate(form, candidate)
@@ -219,7 +219,8 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
             raise NotFoundException
         kinds, seats = _list_kinds(context.folder.path, view), get_seats(view.genesis, view)
         policy, hosts = summarize_policy(view), list_office_validators(view.genesis, view)[-1:]
-        history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
+        market = view.genesis.markets[0]
+        history = view.get(terms_key(market.market), TermsHistory)
         partners = list_approvers(view.genesis, view)
         next_rules = rules_version(rules_of(view.genesis), view) + 1
         has_elections = holds_elections(rules_of(view.genesis), view)
@@ -246,7 +247,7 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         kinds=kinds,
         has_elections=has_elections,
         rules_warning=warn_of_rules(context.folder.path, next_rules) if asks_peers else None,
-        prices=format_terms(history.terms[-1]) if history and kind == "terms" else {},
+        prices=format_terms(history.terms[-1], market) if history and kind == "terms" else {},
         validators=[(name, name) for name in seats.list_connected()],
         successors=[(name, name) for name in seats.list_active()],
         parties=[(name, name) for name in parties],
