@@ -5,10 +5,12 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from gridpact.community.billing.carbon_sources import read_grid_sources
 from gridpact.core.model import CarbonStatement
 from gridpact.core.model.certificates import DailyUse
 from gridpact.core.text.translation import Energy, Message, Money
 from gridpact.core.units import UG_PER_KG, money_nano
+from gridpact.ledger.carbon.intensities import intensities_key
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.days.trading import PRO_RATA_SINCE
 from gridpact.ledger.rules.keys import carbon_key
@@ -86,12 +88,25 @@ def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[M
                 traced=len(traced),
                 total=len(days),
             )
+        traced_days = [name for name, own in zip(names, statements, strict=True) if own]
+        yield from _note_grid_sources(office, member, traced_days)
     if any(uses) and office.rules_version >= PRO_RATA_SINCE:
         yield Message("Later corrections and purchases of certificates can change what is retired.")
         if traced:
             yield Message("CO2 was traced with the readings known when each day became final.")
     elif any(uses) or traced:
         yield Message("These figures use the readings that were known when each day became final.")
+
+
+def _note_grid_sources(office: Office, member: str, days: Sequence[str]) -> Iterator[Message]:
+    """Name the source of the grid's intensity, once the community has begun to use a series."""
+    view, market = office.view, office.market.market
+    if not any(day <= max(days) for day in view.list_names(intensities_key(market, ""))):
+        return
+    sources = read_grid_sources(view, market, member, days)
+    yield from sources.describe()
+    if sources.names:
+        yield Message("The market-based figure does not use the series.")
 
 
 def _to_kg(mass_ug: int) -> Decimal:

@@ -56,7 +56,8 @@ def _choose_headline(state: MarketState, context: RequestContext) -> tuple[str, 
     if (slot := find_current_slot(day, context.now)) and slot.bought_wh:
         if slot.bought_wh >= SELF_SUPPLY_MIN * slot.import_wh:
             # Readings do not name their source. Only the demo's is known to be the sun.
-            is_solar = context.folder.is_demo and context.now.hour in DAYLIGHT_HOURS
+            has_only_solar = context.folder.is_demo and not state.has_fuel
+            is_solar = has_only_solar and context.now.hour in DAYLIGHT_HOURS
             return "sunshine" if is_solar else "self-supplied", ""
         if 100 * slot.bought_wh >= slot.import_wh:
             return "share", translator.format_percent(slot.bought_wh, slot.import_wh)

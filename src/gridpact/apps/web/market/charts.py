@@ -13,10 +13,10 @@ from gridpact.apps.web.data.forecast import ForecastHour
 from gridpact.apps.web.market.day import Exchange, MarketDay
 from gridpact.apps.web.market.details import Details
 from gridpact.apps.web.market.grid import compute_power_w
+from gridpact.apps.web.market.intensity import MG_PER_G, DayFactors
 from gridpact.apps.web.market.privacy import Step
 from gridpact.apps.web.market.reader import Curves
-from gridpact.community.views.energy.types import Slot
-from gridpact.core.model import CarbonRules, Side
+from gridpact.core.model import Side
 from gridpact.core.text.translation import Translator
 from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_HOUR, WH_PER_KWH
 
@@ -116,23 +116,40 @@ def plot_prices(
 
 
 def plot_carbon(
-    day: MarketDay, expected: Sequence[ForecastHour], rules: CarbonRules, translator: Translator
+    day: MarketDay, expected: Sequence[ForecastHour], factors: DayFactors, translator: Translator
 ) -> Plot:
     """Draw the carbon intensity of the members' consumption against the public grid's."""
-    grid = rules.supplier_mg_per_kwh / 1000
-    label = translator.gettext("Public grid {intensity}", intensity=round(grid))
-    description = translator.gettext("Carbon intensity of the members' power over the day.")
-    top = 1.1 * max(grid, rules.generation_mg_per_kwh / 1000)
-    plot = _plot_day(day, f"{description} {label}", "g CO₂/kWh", 0, top, translator, SMALL)
-    measured = [
-        (s.start_s, s.end_s, compute_intensity([s], rules, is_complete=day.is_complete))
-        for s in day.measured
+    start_s, end_s = day.span_s
+    step_s = factors.series.step_s if factors.series else end_s - start_s
+    grid = [
+        (time_s, min(time_s + step_s, end_s), factors.get_grid_mg_per_kwh(time_s) / MG_PER_G)
+        for time_s in range(start_s, end_s, step_s)
     ]
-    forecast = [(h.start_s, h.end_s, _mix(h.share_permille / 1000, rules)) for h in expected]
-    for run in _split_at_gaps(measured):
-        plot.add_path([(run[0][0], grid), *run, (run[-1][0], grid)], "f-community-soft")
-    plot.add_path([(time_s, grid) for time_s in day.span_s], "l-grid")
-    plot.add_label((day.span_s[0], grid), label, "tag halo", "start", (4, -6))
+    measured = []
+    avoided = []
+    ceiling = []
+    for slot in day.measured:
+        means = factors.compute_means([slot], is_complete=day.is_complete)
+        measured.append((slot.start_s, slot.end_s, means and means[0]))
+        # The green area is empty where the members' plants are dirtier than the grid.
+        avoided.append((slot.start_s, slot.end_s, means and min(means)))
+        ceiling.append((slot.start_s, slot.end_s, means and means[1]))
+    forecast = [
+        (hour.start_s, hour.end_s, factors.compute_g_per_kwh(hour.start_s, share))
+        for hour in expected
+        for share in [hour.share_permille / 1000]
+    ]
+    if factors.series:
+        label = translator.gettext("Public grid")
+    else:
+        label = translator.gettext("Public grid {intensity}", intensity=round(grid[0][2]))
+    description = translator.gettext("Carbon intensity of the members' power over the day.")
+    top = 1.1 * max(grams or 0 for *_, grams in (*grid, *measured, *forecast))
+    plot = _plot_day(day, f"{description} {label}", "g CO₂/kWh", 0, top, translator, SMALL)
+    for lower, upper in zip(_split_at_gaps(avoided), _split_at_gaps(ceiling), strict=True):
+        plot.add_path([*lower, *reversed(upper)], "f-community-soft")
+    plot.add_path(_split_at_gaps(grid)[0], "l-grid")
+    plot.add_label((start_s, grid[0][2]), label, "tag halo", "start", (4, -6))
     _add_series(plot, measured, forecast, translator, lambda grams: f"{round(grams)} g")
     return plot
 
@@ -222,20 +239,6 @@ def _plot_supply(
         plot.add_path([(line[0][0], 0), *line, (line[-1][0], 0)], style)
     plot.add_path(exports, "l-solar")
     return plot
-
-
-def compute_intensity(
-    slots: Sequence[Slot], rules: CarbonRules, *, is_complete: bool
-) -> float | None:
-    """Return the g CO2 per kWh of members' import, using the local factor for shared energy."""
-    # Members who feed in while nothing seems shared mean that the shared energy is hidden.
-    slots = [slot for slot in slots if slot.bought_wh or not slot.export_wh or is_complete]
-    import_wh, shared_wh = sum(s.import_wh for s in slots), sum(s.bought_wh for s in slots)
-    return _mix(shared_wh / import_wh, rules) if import_wh else None
-
-
-def _mix(share: float, rules: CarbonRules) -> float:
-    return (share * rules.generation_mg_per_kwh + (1 - share) * rules.supplier_mg_per_kwh) / 1000
 
 
 def _plot_day(

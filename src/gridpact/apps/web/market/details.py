@@ -15,11 +15,10 @@ from gridpact.apps.web.market.defaults import Defaults, read_defaults
 from gridpact.apps.web.market.grid import Home
 from gridpact.apps.web.market.moved_load import MovedLoad, read_moved_cars, read_moved_load
 from gridpact.apps.web.market.privacy import has_anonymous_rest
-from gridpact.apps.web.market.street_carbon import StreetCarbon, sum_street_carbon
+from gridpact.apps.web.market.street_carbon import StreetCarbon, read_street_carbon
 from gridpact.apps.web.market.volumes import Requests, Stages, list_requests, list_stages
 from gridpact.community.views.governance.elections import ElectionReport, read_election
-from gridpact.core.model import CarbonStatement, SlotState
-from gridpact.ledger.rules.keys import carbon_key
+from gridpact.core.model import SlotState
 
 _Result = TypeVar("_Result")
 
@@ -127,19 +126,10 @@ class DetailsReader:
         return Defaults(day, None, None) if defaults and not self._may_sum(day) else defaults
 
     def _read_streets(self, day: date, homes: Mapping[str, Home]) -> StreetCarbon | None:
-        with self._folder.read_ledger() as view:
-            rules = view.genesis.markets[0].carbon
-            statements = {
-                member: statement
-                for member in homes
-                if (statement := view.get(carbon_key(member, day.isoformat()), CarbonStatement))
-            }
-        if rules is None:
-            return None
         streets = {member: home.street for member, home in homes.items()}
-        rows = sum_street_carbon(statements, streets, rules, is_complete=self._folder.is_demo)
-        has_streets = any(row.name for row in rows)
-        return StreetCarbon(day, rows) if has_streets and self._may_sum(day) else None
+        with self._folder.read_ledger() as view:
+            carbon = read_street_carbon(view, day, streets, is_complete=self._folder.is_demo)
+        return carbon if carbon and self._may_sum(day) else None
 
     def _may_sum(self, day: date) -> bool:
         history = self._folder.history

@@ -13,6 +13,7 @@ from gridpact.apps.web.market import charts
 from gridpact.apps.web.market.congestion import CongestedSpan, merge_spans
 from gridpact.apps.web.market.day import MarketDay
 from gridpact.apps.web.market.grid import GridSlot, compute_power_w
+from gridpact.apps.web.market.intensity import DayFactors
 from gridpact.apps.web.market.map.canvas import write_path
 from gridpact.apps.web.market.map.drawing import MapView, draw_slot, format_loading, format_power
 from gridpact.apps.web.market.reader import MarketState
@@ -20,7 +21,9 @@ from gridpact.community.views.contracts.savings import add_vat
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import FeePayer, Side
 from gridpact.core.text.formatting import get_price_unit
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.core.units import MICRO_PER_CENT
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.grid_limits import Congestion
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 
@@ -54,7 +57,8 @@ class Page:
     figures: list[Figure]
     plots: dict[str, Plot]
     map: MapCard | None
-    mean_intensity: int | None
+    carbon_notes: list[Message]
+    """The mean intensity of the members' power, and the source of the grid's."""
 
 
 def compose_page(state: MarketState, context: RequestContext) -> Page:
@@ -74,7 +78,8 @@ def find_current_slot(day: MarketDay, now: datetime) -> Slot | None:
 
 def _compose(state: MarketState, context: RequestContext) -> Page:
     day, translator = state.day, context.translator
-    unit, mean = get_price_unit(context.site.currency), None
+    unit = get_price_unit(context.site.currency)
+    carbon_notes = []
     plots: dict[str, Plot] = {}
     has_prices = day is not None and bool(day.tariffs)
     has_energy = day is not None and bool(day.measured)
@@ -106,16 +111,27 @@ def _compose(state: MarketState, context: RequestContext) -> Page:
                 day, state.expected, translator, unit, heights["prices"]
             )
         if has_energy and state.carbon is not None:
-            plots["carbon"] = charts.plot_carbon(day, state.expected, state.carbon, translator)
-            intensity = charts.compute_intensity(
-                day.measured, state.carbon, is_complete=day.is_complete
-            )
-            mean = None if intensity is None else round(intensity)
+            # The forecast knows the neighbours' share, but not which of their plants will run.
+            expected = () if state.has_fuel else state.expected
+            plots["carbon"] = charts.plot_carbon(day, expected, state.carbon, translator)
+            carbon_notes = _describe_carbon(day, state.carbon, state.market)
     if state.curves is not None:
         plots["curves"] = charts.plot_curves(state.curves, translator, unit)
     figures = [] if day is None else _list_figures(state, day, context)
     card = None if state.grid is None else _draw_map(state.grid, state.congestion, context)
-    return Page(cards, figures, plots, card, mean)
+    return Page(cards, figures, plots, card, carbon_notes)
+
+
+def _describe_carbon(day: MarketDay, factors: DayFactors, market: Market) -> list[Message]:
+    notes = []
+    if means := factors.compute_means(day.measured, is_complete=day.is_complete):
+        grams = round(means[0])
+        notes.append(Message("Mix of neighbours and grid: {grams} g/kWh on average", grams=grams))
+    if None in factors.mixes.values():
+        notes.append(Message("The mix is hidden where it would reveal single plants' output."))
+    if market.carbon is not None:  # Otherwise the factor is the office's setting.
+        notes.append(join_messages(" ", *factors.count_sources(day.measured).describe()))
+    return notes
 
 
 def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -> list[Figure]:
@@ -162,21 +178,14 @@ def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -
         )
 
     slots: Sequence[Slot] = [current] if current and current.import_wh else day.measured
-    if (
-        state.carbon
-        and (
-            intensity := charts.compute_intensity(slots, state.carbon, is_complete=day.is_complete)
-        )
-        is not None
-    ):
+    if state.carbon and (means := state.carbon.compute_means(slots, is_complete=day.is_complete)):
+        intensity, grid = means
         label = (
             translator.gettext("Mean carbon")
             if slots is day.measured
             else translator.gettext("Carbon now")
         )
-        note = translator.gettext(
-            "Public grid: {grams} g", grams=round(state.carbon.supplier_mg_per_kwh / 1000)
-        )
+        note = translator.gettext("Public grid: {grams} g", grams=round(grid))
         figures.append(Figure(label, translator.format_number(round(intensity)), "g CO₂/kWh", note))
     if export_wh := sum(slot.export_wh for slot in day.measured):
         note = translator.gettext(

@@ -52,6 +52,18 @@ def is_anonymous(members: Collection[object]) -> bool:
     return not 0 < len(members) < MEMBERS_MIN
 
 
+def has_anonymous_fuels(with_fuel: Collection[str], sellers: Collection[str]) -> bool:
+    """Return whether the carbon of the members' feed-in may be shown.
+
+    Beside the public feed-in, it gives the output of the plants with a fuel, and that of the rest.
+    """
+    burning = [member for member in sellers if member in with_fuel]
+    others = [member for member in sellers if member not in with_fuel]
+    # Few plants with a fuel hide all slots, or the gaps would show when they run.
+    is_split_anonymous = is_anonymous(burning) and is_anonymous(others)
+    return is_anonymous(with_fuel) and (not burning or is_split_anonymous)
+
+
 def group_by_street(
     amounts: Mapping[str, tuple[int, int]], streets: Mapping[str, str]
 ) -> dict[str, list[str]] | None:

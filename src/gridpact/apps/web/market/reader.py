@@ -22,14 +22,17 @@ from gridpact.apps.web.market.day import (
 )
 from gridpact.apps.web.market.details import Details, DetailsReader
 from gridpact.apps.web.market.grid import Grid, GridSlot, Home
+from gridpact.apps.web.market.intensity import DayFactors, mix_plants, read_fuels
 from gridpact.apps.web.market.privacy import Step, find_street
 from gridpact.community.views.energy.day_source import read_memberships
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.errors import InputError
 from gridpact.core.log import get_logger
-from gridpact.core.model import CarbonRules, Clock, Phase, Side, SlotState
+from gridpact.core.model import Clock, Phase, Side, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.grid import load_network
+from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
+from gridpact.ledger.carbon.intensities import get_intensities
 from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
@@ -78,7 +81,8 @@ class MarketState:
     """The day that the page shows; None while there is none."""
     recent: Mapping[date, list[Slot]]
     """Public sums of the latest days, for a community that does not trade."""
-    carbon: CarbonRules | None
+    carbon: DayFactors | None
+    """The factors of `day`; None if the grid has no factor."""
     grid: GridSlot | None = None
     curves: Curves | None = None
     trades: Trades | None = None
@@ -89,6 +93,8 @@ class MarketState:
     """Number of members that took part on the days of `recent`."""
     congestion: list[Congestion] = field(default_factory=list)
     details: Details = field(default_factory=Details)
+    has_fuel: bool = False
+    """Whether a member's plant has a fuel on `day`."""
     pages: dict[object, object] = field(default_factory=dict)
     """Charts and maps by language, which expire with this state."""
 
@@ -152,10 +158,7 @@ class MarketReader:
             terms = get_terms(view, market.market, now_s) if folder.has_market else None
             slots = read_slot_states(view, now_s)
             congestion = read_congestion(view, now)
-        carbon, zone = market.carbon, now.tzinfo or UTC
-        if carbon is None and folder.community is not None:
-            factor = folder.community.read().office.settings.grid_co2_mg_per_kwh
-            carbon = None if factor is None else CarbonRules(0, factor)
+        zone = now.tzinfo or UTC
         is_complete, members = (
             folder.history.shows_everything,
             self._count_members(homes, now.date()),
@@ -164,12 +167,15 @@ class MarketReader:
             recent = self._read_recent_days()
             day = self._describe_shared_day(recent, zone) if recent else None
             grid = self._read_grid(homes, recent, now_s)
+            fuels = self._read_fuels(day, homes) if day else {}
+            carbon = self._read_factors(day, fuels) if day else None
             return MarketState(
                 *(market, terms, members, is_complete, day, recent, carbon, grid),
                 recent_members=self._count_members(homes, min(recent), max(recent))
                 if recent
                 else 0,
                 congestion=congestion,
+                has_fuel=bool(fuels),
             )
 
         knows_zone = terms is not None or folder.simulation is not None
@@ -180,8 +186,9 @@ class MarketReader:
         cleared = [slot for slot in day.contracted if slot.start_s <= now_s or not is_day_ahead]
         traded = [slot for slot in cleared if slot.energy_wh]
         expected = forecast(folder, now) if day.measured and day.day == now.date() else None
+        fuels = self._read_fuels(day, homes)
         return MarketState(
-            *(market, terms, members, is_complete, day, {}, carbon),
+            *(market, terms, members, is_complete, day, {}, self._read_factors(day, fuels)),
             self._read_grid(homes, measured, now_s),
             self._read_curves(cleared[-1], homes) if cleared else None,
             self.read_trades(traded[-1]) if traded else None,
@@ -189,7 +196,31 @@ class MarketReader:
             expected.hours if expected else (),
             congestion=congestion,
             details=self._details.read(day, slots, self._auctions, homes, now_s),
+            has_fuel=bool(fuels),
         )
+
+    def _read_fuels(self, day: MarketDay, homes: Mapping[str, Home]) -> dict[str, int]:
+        with self._folder.read_ledger() as view:
+            return read_fuels(view, homes, day.day.isoformat())
+
+    def _read_factors(self, day: MarketDay, fuels: Mapping[str, int]) -> DayFactors | None:
+        folder, name = self._folder, day.day.isoformat()
+        with folder.read_ledger() as view:
+            market = view.genesis.markets[0]
+            grid: int | None = get_grid_mg_per_kwh(view, market, name)
+            series = get_intensities(view, market.market, name)
+        if market.carbon is None:
+            community = folder.community
+            grid = community.read().office.settings.grid_co2_mg_per_kwh if community else None
+        if grid is None:
+            return None
+        plants = market.carbon.generation_mg_per_kwh if market.carbon else 0
+        slots = folder.history.read_members_slots(day.day) if fuels and day.measured else {}
+        mixes = {
+            start_s: mix_plants(members, fuels, plants, is_complete=day.is_complete)
+            for start_s, members in slots.items()
+        }
+        return DayFactors(grid, plants, series, mixes)
 
     def _count_members(self, homes: Mapping[str, Home], first: date, last: date = date.max) -> int:
         """Count the members that take part on any day of a range."""

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable
+from contextlib import AbstractContextManager, nullcontext
 from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
@@ -11,14 +13,16 @@ from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.member.prices import read_charges
+from gridpact.community.billing.carbon_sources import GridSources, read_grid_sources
 from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
 from gridpact.community.views.summary.types import Saving
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
+from gridpact.ledger.carbon.fuels import fuel_key, get_fuel
+from gridpact.operations.view import LedgerView
 
-_UG_PER_MG = 1000
 LIVE_SLOTS = 2
 """A reading counts as current for this many slot lengths after its end."""
 
@@ -64,7 +68,9 @@ class PeriodView(NamedTuple):
     is_seller: bool
     """Whether the key figures describe the member's feed-in rather than the consumption."""
     grid_co2_ug: int
-    """CO2 that the energy sold or bought would have caused from the grid; 0 if unknown."""
+    """CO2 that the energy sold or bought would have caused from the grid; 0 if it is not shown."""
+    grid_sources: GridSources
+    """The source of the grid's intensity in the traced carbon."""
     saving: Saving | None
     """The saving after fees if the period has invoices, or else before; None without an office."""
     uninvoiced: Saving | None
@@ -160,7 +166,13 @@ class EnergyReader:
         is_seller = totals.sold_wh > totals.bought_wh or not (
             totals.import_wh or totals.own_solar_wh
         )
-        co2_ug = self._compute_grid_co2_ug(totals.sold_wh) if is_seller else totals.grid_co2_ug
+        co2_ug = totals.sold_grid_co2_ug if is_seller else totals.grid_co2_ug
+        with self._read_ledger() as view:
+            # The comparison names only the grid's carbon, as if the neighbours' energy had none.
+            if co2_ug and self._may_include_fuel(view, days, is_seller=is_seller):
+                co2_ug = 0
+            traced = [day.isoformat() for day, own in days.items() if own.traced_wh]
+            sources = read_grid_sources(view, view.genesis.markets[0].market, self._member, traced)
         saving, uninvoiced, whole, is_corrected = self._read_savings(period, days)
         latest_year = None
         if saving and days and length == "year":
@@ -168,6 +180,7 @@ class EnergyReader:
             latest_year = money.sum_latest_year(self._member, period.day.year)
         return PeriodView(
             *(period, totals, plot, earlier, later, is_divided, estimated, is_seller, co2_ug),
+            sources,
             saving,
             uninvoiced,
             *self._compute_prices(totals, max(days, default=period.day), whole),
@@ -206,10 +219,16 @@ class EnergyReader:
         whole = money.estimate_saving(self._member, days) if is_corrected else invoiced + estimate
         return _Savings(invoiced, estimate if estimate.cents else None, whole, is_corrected)
 
-    def _compute_grid_co2_ug(self, energy_wh: int) -> int:
-        community = self._context.folder.community
-        g_per_kwh = community.read().office.settings.grid_co2_g_per_kwh if community else None
-        return round((g_per_kwh or 0) * energy_wh * _UG_PER_MG)
+    def _read_ledger(self) -> AbstractContextManager[LedgerView]:
+        folder = self._context.folder
+        if folder.community is None:
+            return folder.read_ledger()
+        return nullcontext(folder.community.read().office.view)
+
+    def _may_include_fuel(self, view: LedgerView, days: Iterable[date], *, is_seller: bool) -> bool:
+        """Return whether the energy that the member sold or bought may be from a fuel."""
+        plants = [self._member] if is_seller else view.list_names(fuel_key(""))
+        return any(get_fuel(view, plant, day.isoformat()) for day in days for plant in plants)
 
 
 def _split(totals: Totals, day: date, length_s: int, prices: _Prices) -> Split:

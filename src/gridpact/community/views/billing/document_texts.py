@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.tax_profile import TaxProfile
     from gridpact.community.invoicing.types import Document, Line
 
-_VALUE, _TEXT = "value", "text"
-"""Kinds of parameter: a number, an amount or days; and any text, which may be a known one."""
+_VALUE, _TEXT, _NAME = "value", "text", "name"
+"""Kinds of parameter: a number, amount or days; any text, which may be known; a user's name."""
 _ROWS = (
     *billing.ENERGY_LINES.values(),
     billing.MEMBERSHIP_FEE,
@@ -66,6 +66,9 @@ _SENTENCES = (
     Message("These figures use the readings that were known when each day became final."),
     Message("Later corrections and purchases of certificates can change what is retired."),
     Message("CO2 was traced with the readings known when each day became final."),
+    Message("The grid's carbon intensity is the market's fixed factor."),
+    Message("No interval lacks a value."),
+    Message("The market-based figure does not use the series."),
 )
 _NOTES = (
     Message("From {day}: {note}", day=_VALUE, note=_TEXT),
@@ -118,6 +121,13 @@ _NOTES = (
     ),
     Message(
         "The location-based figure covers {traced} of {total} days.", traced=_VALUE, total=_VALUE
+    ),
+    Message("The grid's carbon intensity is from the series “{names}”.", names=_NAME),
+    Message(
+        "Values are missing for {missing} of {total} intervals, which use the market's fixed "
+        "factor.",
+        missing=_VALUE,
+        total=_VALUE,
     ),
 )
 
@@ -175,10 +185,12 @@ class _DocumentTexts:
         self, text: str, messages: tuple[Message, ...], translate: Callable[[str], str]
     ) -> str | None:
         """Translate a text that has the wording of one of the messages."""
+        converters: dict[str, Callable[[str], str | None]]
+        converters = {_VALUE: self._convert, _TEXT: translate, _NAME: str}
         for message in messages:
             if match := compile_wording(message, self._source).fullmatch(text):
                 values = {
-                    name: (self._convert if kind == _VALUE else translate)(match[name]) or ""
+                    name: converters[str(kind)](match[name]) or ""
                     for name, kind in message.parameters.items()
                 }
                 if all(values.values()):

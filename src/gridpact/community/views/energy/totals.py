@@ -16,6 +16,8 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, CarbonStatement, LineKind, SlotState
 from gridpact.core.units import money_nano
+from gridpact.ledger.carbon.days import get_carbon_day
+from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.rules.keys import slot_key
 
 if TYPE_CHECKING:
@@ -62,7 +64,7 @@ def compute_totals(
     carbon = source.market.carbon
     mg_per_kwh = office.settings.grid_co2_mg_per_kwh if office else None
     if mg_per_kwh is None:
-        mg_per_kwh = carbon.supplier_mg_per_kwh if carbon else 0
+        mg_per_kwh = _read_grid_mg_per_kwh(source)
     statements = source.read_daily("carbon", CarbonStatement) if carbon and table else {}
     totals = {}
     for member, (import_wh, export_wh, lines, is_estimated) in results.items():
@@ -89,6 +91,7 @@ def compute_totals(
             fees_nano=earned_nano - paid_nano + sum(grid_nano) - balance_nano,
             saved_nano=saved_nano,
             grid_co2_ug=bought_wh * mg_per_kwh,
+            sold_grid_co2_ug=sold_wh * mg_per_kwh,
             traced_wh=statement.load_wh if statement else 0,
             traced_co2_ug=statement.load_ug if statement else 0,
             days=1,
@@ -142,6 +145,13 @@ def describe_terms(office: OfficeTerms | None, day: date) -> str:
     taxes = settings.vat, settings.general_profile
     terms = comparison, taxes, settings.grid_co2_mg_per_kwh, settings.time_zone
     return sha256(repr(terms).encode()).hex()
+
+
+def _read_grid_mg_per_kwh(source: DaySource) -> int:
+    # A move to another market leaves the old terms behind, but keeps the days' records.
+    if record := get_carbon_day(source.view, source.market.market, source.day):
+        return record.grid_mg_per_kwh
+    return get_grid_mg_per_kwh(source.view, source.market, source.day)
 
 
 def _compute_gain_nano(lines: Iterable[BillLine], office: OfficeTerms, member: str) -> int:

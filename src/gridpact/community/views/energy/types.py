@@ -34,6 +34,8 @@ class Totals(Struct, frozen=True, gc=False):
     """Gain against the retail price and the feed-in tariff. An office's pages use `MoneyView`."""
     grid_co2_ug: int = 0
     """CO2 that `bought_wh` would have caused if drawn from the grid; 0 if the factor is unknown."""
+    sold_grid_co2_ug: int = 0
+    """The same comparison for `sold_wh`."""
     traced_wh: int = 0
     """Consumption for which the ledger has a carbon statement."""
     traced_co2_ug: int = 0

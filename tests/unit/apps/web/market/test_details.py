@@ -20,7 +20,7 @@ from gridpact.apps.web.market.privacy import ELSEWHERE, Quote, has_anonymous_res
 from gridpact.apps.web.market.reader import MarketReader
 from gridpact.apps.web.market.street_carbon import sum_street_carbon
 from gridpact.apps.web.market.volumes import list_requests, list_stages
-from gridpact.core.model import CarbonRules, CarbonStatement, Side
+from gridpact.core.model import CarbonStatement, Side
 from gridpact.lab.demo_village.device_log import DeviceSlot, store_device_slots
 from gridpact.ledger.settlement.carbon import NO_CARBON
 from gridpact.operations.agents.battery import BatteryReport, BatterySize
@@ -139,7 +139,7 @@ def test_carbon_shows_neither_a_small_street_nor_few_plants(homes, plants, names
     streets = {f"m{number}": street for number, street in enumerate(homes)}
     statements = dict.fromkeys(streets, replace(NO_CARBON, load_wh=1000, load_ug=200_000_000))
     statements |= {f"p{number}": replace(NO_CARBON, generated_wh=1) for number in range(plants)}
-    rows = sum_street_carbon(statements, streets, CarbonRules(0, 400_000), is_complete=False)
+    rows = sum_street_carbon(statements, streets, dict.fromkeys(streets, 500), is_complete=False)
     assert {row.name for row in rows} == names
 
 

@@ -11,8 +11,15 @@ from pathlib import Path
 import pytest
 from tests.unit.community.invoicing.test_switzerland import INVOICE
 
+from gridpact.community.billing import (
+    carbon_sources,
+    market_notes,
+    market_rows,
+    office_rows,
+    shared_rows,
+)
 from gridpact.community.billing import drafts as billing
-from gridpact.community.billing import market_notes, market_rows, office_rows, shared_rows
+from gridpact.community.billing.carbon_sources import GridSources
 from gridpact.community.invoicing.tax_profile import PROFILES, read_profile
 from gridpact.community.invoicing.types import Adjustment, Vat
 from gridpact.community.views.billing import document_texts
@@ -57,6 +64,7 @@ def write_document(language, country, currency):
             location=Decimal("1234.5"),
             market=Decimal(0),
         ),
+        *map(translator.render, GridSources(["No interval lacks a value."], 2976, 1).describe()),
         "Ab Mai: neue Preise, 1,5 ct weniger",
     )
     reason = PROFILE.get_vat("small_business", "private", date(2027, 1, 1), language).reason
@@ -91,7 +99,7 @@ def list_wordings(module):
 
 def test_every_wording_of_rows_and_notes_is_known():
 
-    modules = (billing, market_notes, market_rows, office_rows, shared_rows)
+    modules = (billing, carbon_sources, market_notes, market_rows, office_rows, shared_rows)
     known = (*document_texts._ROWS, *document_texts._SENTENCES, *document_texts._NOTES)
     unknown = set().union(*map(list_wordings, modules)) - {message.text for message in known}
     assert unknown == {"Without VAT."}  # only a preview has it
