@@ -219,7 +219,7 @@ def ask_about_fuels(office: Office, people: Sequence[Person]) -> Iterator[Questi
                 "has a battery, enter its power.",
                 name=person.member.name,
             )
-            finding = Finding("night_feed_in", Level.WARNING, text)
+            finding = Finding("fuel_unknown", Level.WARNING, text)
             yield Question(f"fuel:{person.id}", finding, member=person.id, changes_documents=False)
 
 

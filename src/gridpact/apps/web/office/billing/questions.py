@@ -101,7 +101,7 @@ _REMEDIES = {
         Message("Show members"),
         "/office/members",
     ),
-    "night_feed_in": (
+    "fuel_unknown": (
         Message("A solar plant feeds in at night"),
         Message("Show members"),
         "/office/members",
