@@ -91,11 +91,14 @@ def measure_error(folder: Path, code: str) -> None:
         # All of SimBench's plants are renewable, and so have the factor of hydropower.
         kind = (1000 * plant.p_mw, "pv-utility") if is_solar else (0.0, "hydro")
         rows.append((f"plant {column}", f"bus-{plant.bus}", 0.0, *kind))
-    if not any(row[3] for row in rows):
-        meters["roof"] = -0.1 * renewables.filter(regex="^PV").to_numpy()[:, 0]
+    solar = renewables.filter(regex="^PV")
+    if solar.empty:  # The urban grid has no solar plant, so one roof gets a meter.
+        solar = renewables.filter(regex="^lv")
+        meters["roof"] = -0.1 * solar.to_numpy()[:, 0]
         rows.append(("roof", "", 0.0, 100.0, "pv-rooftop"))
     # An invented national series, which falls with SimBench's wind and sun.
-    wind, sun = (renewables.filter(regex=f"^{kind}").mean(axis=1) for kind in ("WP", "PV"))
+    wind = renewables.filter(regex="^WP").mean(axis=1).fillna(0.0)
+    sun = solar.mean(axis=1)
     import_g = np.rint((520 - 330 * wind - 300 * sun).to_numpy().clip(80))
     flow = model.flow(1e6 * (load - own - plants), 1e6 * reactive)
     meters[flow.external_grid_ids[0]] = flow.p_external_mw[:, 0]
