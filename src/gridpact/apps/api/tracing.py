@@ -22,7 +22,7 @@ from gridpact.energy.carbon.io.flow_series import (
     fill_intensities,
     technology_factor,
 )
-from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
+from gridpact.energy.carbon.io.intensity_series import read_intensity_series
 from gridpact.energy.carbon.io.solved_flow_reference import (
     ReadOptions,
     load_flow_series,
@@ -72,7 +72,7 @@ class CarbonTrace:
         self.hours = hours
         """Duration of each snapshot in hours."""
         self.left_out = left_out
-        """Descriptions of the network elements that are excluded from the flows."""
+        """Descriptions of the network elements and snapshots that are excluded from the flows."""
 
     def __repr__(self) -> str:
         network = self.low.flow.network
@@ -135,7 +135,7 @@ def trace(
         t_per_mwh: emission factors by source id, or by the groups `import` and `generation`. Each
             is t/MWh, a (low, high) interval, or a technology such as `pv-rooftop`. In-memory
             snapshots also accept an array of shape (G,) or (T, G).
-        imports: CSV with the intensity of imports over time: `start`, `mg_per_kwh`.
+        imports: table with the intensity of imports over time, and its unit in the header.
         injections: CSV with load and generation over time, for a network: `start`, `bus`,
             `load_mw`, and optionally `load_mvar`, `generated_mw`.
         at: start of the snapshot, or of the first one in memory; with its time zone.
@@ -173,7 +173,7 @@ def trace(
                 for problem in error.problems
             ]
         ) from error
-    return CarbonTrace(join_parts(parts), series.hours, series.left_out)
+    return CarbonTrace(join_parts(parts), series.hours, tuple(series.left_out))
 
 
 def _series(
@@ -192,7 +192,7 @@ def _series(
         None if at is None else str(at),
         hours,
     )
-    over_time = None if imports is None else read_import_intensity(Path(imports))
+    over_time = None if imports is None else read_intensity_series(Path(imports))
     named = t_per_mwh if isinstance(t_per_mwh, Mapping) else {}
     intensities = Intensities({key: _factor(key, value) for key, value in named.items()}, over_time)
     if not isinstance(flow, SolvedFlow):

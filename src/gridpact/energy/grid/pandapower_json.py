@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 OLDEST_MAJOR = 2
 """Oldest supported major version; version 1 had different columns, in kW."""
+DEFAULT_HZ = 50.0
 REMEDY = "save it again with pandapower.to_json(net, file) of pandapower 2 or 3"
 
 
@@ -26,6 +27,16 @@ def load_pandapower_json(text: str, reference: str) -> Network:
 
     Raises:
         InputError: all problems in the file, by table and index.
+    """
+    frames, values = read_frames(text, reference)
+    return network_of_frames(frames, float(values.get("f_hz", DEFAULT_HZ)), reference)
+
+
+def read_frames(text: str, reference: str) -> tuple[Frames, dict[str, Any]]:
+    """Return the tables of a pandapower file, and all its unconverted values by name.
+
+    Raises:
+        InputError: the file, one of its tables or its frequency is invalid.
     """
     net = _parse_net(text, reference)
     frames: Frames = {}
@@ -38,13 +49,13 @@ def load_pandapower_json(text: str, reference: str) -> Network:
         except ValueError as error:
             message = f"is not a table of pandapower: {error}; {REMEDY}"
             problems.append(Problem(f"{reference}: {name}", message))
-    hertz = net.get("f_hz", 50.0)
+    hertz = net.get("f_hz", DEFAULT_HZ)
     if isinstance(hertz, bool) or not isinstance(hertz, int | float) or not 0 < hertz < 1000:
         message = f"{shown(hertz)} is not a frequency; allowed: a number from 0 to 1000; correct it"
         problems.append(Problem(f"{reference}: f_hz", message))
     if problems:
         raise InputError(problems)
-    return network_of_frames(frames, float(hertz), reference)
+    return frames, net
 
 
 def rows_of_frame(frame: object, orient: str = "split") -> list[dict[str, Any]]:

@@ -37,13 +37,14 @@ class Topology:
     """Smallest bus index in each bus's island, shape (B,)."""
 
 
-class _UnionFind:
+class UnionFind:
     """Union-find structure over 0..count-1; the smallest member represents its set."""
 
     def __init__(self, count: int) -> None:
         self._parent = list(range(count))
 
     def root(self, item: int) -> int:
+        """Return the smallest member of an item's set."""
         parent = self._parent
         while parent[item] != item:
             parent[item] = parent[parent[item]]
@@ -51,10 +52,12 @@ class _UnionFind:
         return item
 
     def join(self, item: int, other: int) -> None:
+        """Merge the sets of two items."""
         first, second = sorted((self.root(item), self.root(other)))
         self._parent[second] = first
 
     def roots(self) -> IntArray:
+        """Return the root of every item."""
         return np.array([self.root(item) for item in range(len(self._parent))], dtype=np.int64)
 
 
@@ -75,7 +78,7 @@ def topology_of(network: Network) -> Topology:
         transformer.transformer_id: len(lines) + index
         for index, transformer in enumerate(network.transformers)
     }
-    components = _UnionFind(len(network.buses))
+    components = UnionFind(len(network.buses))
     for switch in network.switches:
         bus = position[switch.bus]
         if switch.kind == SwitchKind.BUS:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import csv
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, closest, shown
@@ -11,8 +10,6 @@ from gridpact.energy.tables.fixed_point import ONE, parse_number, whole_number
 from gridpact.energy.tables.header import compact_name, normalise_name
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     import polars as pl
 
     from gridpact.energy.tables.problems import ProblemLog
@@ -116,40 +113,3 @@ class RowReader:
             remedy = f"round it to {len(str(factor)) - 1} decimals"
         self.note(line, f"{column} {shown(text)} is not allowed; allowed: {span}; {remedy}")
         return low
-
-
-def named_cells(
-    path: Path, required: Sequence[str], optional: Sequence[str] = ()
-) -> Iterator[tuple[int, list[str]]]:
-    """Yield the line number and cells of each CSV row, in the order of the requested columns.
-
-    Cells of a missing optional column are empty. Rows are read lazily.
-
-    Raises:
-        InputError: the file is unreadable, is not UTF-8 CSV, or lacks a required column.
-    """
-    try:
-        with path.open(encoding="utf-8-sig", newline="") as file:
-            reader = csv.reader(file)
-            header = [name.strip() for name in next(reader, [])]
-            columns = (*required, *optional)
-            missing = [name for name in required if name not in header]
-            if missing:
-                message = f"has no column {', '.join(missing)}; allowed: {', '.join(columns)}"
-                is_unsplit = len(header) == 1 and missing[0] in header[0]
-                remedy = "separate the columns with commas" if is_unsplit else "add it"
-                raise InputError([Problem(f"{path.name}:1", f"{message}; {remedy}")])
-            at = [header.index(name) if name in header else -1 for name in columns]
-            for row in reader:
-                if any(row):
-                    cells = [row[i].strip() if 0 <= i < len(row) else "" for i in at]
-                    yield reader.line_num, cells
-    except OSError as error:
-        message = f"cannot be read: {error.strerror or error}; check the path"
-        raise InputError([Problem(str(path), message)]) from error
-    except UnicodeDecodeError as error:
-        message = f"byte {error.start} is not UTF-8; save the file as UTF-8"
-        raise InputError([Problem(path.name, message)]) from error
-    except csv.Error as error:
-        message = f"is not CSV: {error}; save it with commas and one header row"
-        raise InputError([Problem(path.name, message)]) from error

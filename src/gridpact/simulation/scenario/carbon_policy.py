@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import InputError
 from gridpact.core.model import CarbonPolicy, CarbonRules
 from gridpact.core.units import MG_PER_KWH_MAX
-from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
+from gridpact.energy.carbon.io.intensity_series import IntensitySeries, read_intensity_series
 from gridpact.energy.tables.calendar import midnight_s
 
 if TYPE_CHECKING:
@@ -63,15 +63,18 @@ def import_mg_per_kwh(
     """
     if policy.imports is None:
         return [policy.import_mg_per_kwh] * len(starts_s)
-    series = read_import_intensity(policy.imports)
-    intensities: list[int] = series.average(starts_s, lengths_s).tolist()
-    return intensities
+    return read_imports(policy.imports).require_means(starts_s, lengths_s)
+
+
+def read_imports(file: Path) -> IntensitySeries:
+    """Read the file `imports`. In a scenario, values that seem to be grams only get a warning."""
+    return read_intensity_series(file, checks_unit=False)
 
 
 def _check_file(table: TableReader, file: Path, run: RunDays) -> None:
     end_s = midnight_s(run.first_day + timedelta(days=run.days), run.zone)
     try:
-        read_import_intensity(file).at([run.slots.start_s, end_s - 1])
+        read_imports(file).require_means([run.slots.start_s], end_s - run.slots.start_s)
     except InputError as error:
         for problem in error.problems:
             table.problem("imports", str(problem))

@@ -12,7 +12,7 @@ from gridpact.core.model import LaterAllocation
 from gridpact.core.model.devices import MC_PER_C
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY
-from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
+from gridpact.simulation.scenario.carbon_policy import read_imports
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -105,7 +105,7 @@ def _check_carbon(scenario: Scenario) -> Iterator[tuple[str, str]]:
         factors["supplier_mg_per_kwh"] = carbon.rules.supplier_mg_per_kwh
     if carbon.imports is not None:
         with suppress(InputError):  # The loader reports the problems of the file.
-            factors["imports"] = int(read_import_intensity(carbon.imports).mg_per_kwh.max())
+            factors["imports"] = int(read_imports(carbon.imports).mg_per_kwh.max())
     for key, factor in factors.items():
         if 0 < factor < CARBON_MIN_MG_PER_KWH:
             remedy = f"if you mean {factor} g/kWh, write {factor * 1000}"

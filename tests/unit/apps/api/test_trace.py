@@ -79,7 +79,7 @@ def test_a_network_over_time(tmp_path: Path) -> None:
     folder.mkdir()
     (tmp_path / "loads.csv").write_text(TEXT, encoding="utf-8")
     imports = "start,mg_per_kwh\n" + "".join(
-        f"2024-06-01T{hour}:00:00Z,0\n2024-06-01T{hour}:30:00Z,{2 * mean}\n"
+        f"2024-06-01T{hour}:00:00Z,0\n2024-06-01T{hour}:30:00Z,{2000 * mean}\n"
         for hour, mean in ((12, 1), (13, 2), (14, 3))
     )
     (tmp_path / "imports.csv").write_text(imports, encoding="utf-8")
@@ -91,7 +91,7 @@ def test_a_network_over_time(tmp_path: Path) -> None:
     )
     grid = result.sources.filter(pl.col("source") == "grid")
     rho = (grid["t_per_h"] / grid["p_mw"]).to_list()
-    assert rho[:2] == pytest.approx([1e-6, 2e-6], rel=1e-12)
+    assert rho[:2] == pytest.approx([1e-3, 2e-3], rel=1e-12)
     assert result.hours == 1.0
     assert np.abs(result.low.residual_t_per_h).max() < 1e-12
 

@@ -91,7 +91,7 @@ def test_imports_over_time(folder: Path) -> None:
     ("first", "hours", "gap"),
     [
         ("2020-05-02T00:00", 23, "has no value at 2020-05-01T23:00:00Z"),
-        ("2020-05-01T23:00", 23, "has no value at 2020-05-02T22:59:59Z"),
+        ("2020-05-01T23:00", 23, "has no value at 2020-05-02T22:00:00Z"),
         ("2020-06-01T00:00", 24, "has no value at 2020-05-01T23:00:00Z"),
     ],
 )
@@ -107,15 +107,14 @@ def test_a_file_that_does_not_cover_the_day(folder: Path, first: str, hours: int
 def test_a_file_that_is_not_there(folder: Path) -> None:
     (problem,) = problems(folder, 'imports = "none.csv"\nsupplier_mg_per_kwh = 1\n')
     assert problem.startswith("carbon.imports: ")
-    assert "cannot be read: No such file or directory; check the path" in problem
+    assert "cannot be read: No such file or directory" in problem
 
 
 def test_every_error_in_the_file_is_reported(folder: Path) -> None:
-    rows = "start,mg_per_kwh\nnoon,1\n2020-05-01T23:00:00Z,-4\n"
+    rows = "start,mg_per_kwh\nnoon,1\n2020-05-01T23:00:00Z,-4\n2020-05-02T00:00:00Z,\n"
     (folder / "grid.csv").write_text(rows, encoding="utf-8")
     messages = problems(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 1\n')
-    assert len(messages) == 2
-    assert all(text.startswith("carbon.imports: grid.csv:") for text in messages)
+    assert [text.split(": ")[1] for text in messages] == ["grid.csv:2", "grid.csv:3", "grid.csv"]
 
 
 MISSING = "is missing; allowed: a whole number from 0 to 3000000; add"

@@ -108,7 +108,7 @@ def trace(
     or `gridpact market trace csv:grid --injections loads.csv --factor import=0.4`
     """
     from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
-    from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
+    from gridpact.energy.carbon.io.intensity_series import read_intensity_series
     from gridpact.energy.carbon.io.solved_flow_reference import load_flow_series, parse_read_options
 
     factors = dict(parse_factor(text) for text in factor or [])
@@ -128,7 +128,7 @@ def trace(
     if settings:
         message = "describes the meters of --stations; add that option, or leave this one out"
         raise InputError([Problem("--set", message)])
-    import_intensity = None if imports is None else read_import_intensity(imports)
+    import_intensity = None if imports is None else read_intensity_series(imports)
     with progress_bar("tracing", quiet=as_json):
         series = load_flow_series(file, options, Intensities(factors, import_intensity))
         with ExitStack() as open_files:

@@ -6,7 +6,7 @@ from the time series of import intensity.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -17,12 +17,13 @@ from gridpact.core.model.carbon import FlowToTrace, SourceKind
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.carbon import FACTORS
 from gridpact.energy.carbon.checks import T_PER_MWH_MAX
+from gridpact.energy.carbon.io.intensity_series import MG_PER_KWH_PER_T_PER_MWH
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, FlowNetwork
     from gridpact.core.model.grid import Network
     from gridpact.energy.carbon import Store
-    from gridpact.energy.carbon.io.solved_flow_imports import ImportIntensity
+    from gridpact.energy.carbon.io.intensity_series import IntensitySeries
 
 KIND_NAMES = {"import": SourceKind.IMPORT, "generation": SourceKind.GENERATION}
 """Factor names that apply to all sources of a kind."""
@@ -37,7 +38,7 @@ class Intensities:
 
     These override the values in a flow file.
     """
-    imports: ImportIntensity | None = None
+    imports: IntensitySeries | None = None
     """Time series for all imports; it overrides `factors["import"]` but not a source's factor."""
 
 
@@ -54,8 +55,9 @@ class FlowSeries:
     """Whether the input is a time series, even of length one, rather than a single flow."""
     parts: Iterator[FlowToTrace]
     """Batches of snapshots; they can be iterated only once."""
-    left_out: tuple[str, ...] = ()
-    """Descriptions of the network elements and loads that the power flow does not include."""
+    left_out: Sequence[str] = ()
+    """Descriptions of the elements, loads and snapshots that the flows do not include. They are
+    complete only after `parts` has been read."""
     grid: Network | None = None
     """The network, if the flows were solved from its nominal loads."""
 
@@ -74,9 +76,14 @@ def fill_intensities(
         InputError: a factor matches no source, a source has no factor, or the import intensity file
             does not cover a snapshot.
     """
-    length_s = round(np.clip(hours * SECONDS_PER_HOUR, 1, 2**32))  # The cap avoids an overflow.
+    length_s = to_length_s(hours)
     for part in parts:
         yield _fill_batch(part, {store.store_id for store in stores}, intensities, length_s)
+
+
+def to_length_s(hours: float) -> int:
+    """Return the time over which a snapshot's imports are averaged, at least one second."""
+    return round(min(max(hours * SECONDS_PER_HOUR, 1), 2**32))  # The cap avoids an overflow.
 
 
 def _fill_batch(
@@ -90,7 +97,8 @@ def _fill_batch(
         if part.start_s is None:
             message = "needs --at, the start of the snapshot; give both"
             raise InputError([Problem("--imports", message)])
-        over_time = intensities.imports.t_per_mwh(part.start_s.tolist(), length_s)
+        means = intensities.imports.require_means(part.start_s.tolist(), length_s)
+        over_time = np.array(means) / MG_PER_KWH_PER_T_PER_MWH
         factors["import"] = over_time, over_time
     used = set()
     for column, (name, kind) in enumerate(

@@ -1,40 +1,45 @@
-"""Batch reader for time series of bus load and generation from a CSV file.
+"""Reader for time series of bus load and generation, from a table with rows in any order.
 
-The columns are `start` (with a time zone), `bus` and `load_mw`, and optionally `load_mvar` and
-`generated_mw`. Rows are grouped by start, and starts are ascending and evenly spaced. A bus without
-a row in a snapshot has no load; an empty load cell is a missing value and is rejected.
-
-The file is read twice, so that only one batch is in memory. The first pass validates it and finds
-the generating buses, and the second yields the snapshots.
+The columns are `start`, `bus` and `load_mw`, and optionally `load_mvar` and `generated_mw`. A bus
+without a row in a snapshot has no load. A snapshot with a faulty power is skipped.
 """
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterator
+from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
+from unicodedata import normalize
 
 import numpy as np
+import polars as pl
 
-from gridpact.core.errors import InputError, closest, shown
+from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.io.solved_flow_elements import POWER_MAX_MW
-from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
+from gridpact.energy.series.columns import Columns
+from gridpact.energy.series.times import find_usual_step_s, read_starts
+from gridpact.energy.tables.dictionary_text import split_distinct
+from gridpact.energy.tables.instants import instant_s
 from gridpact.energy.tables.problems import ProblemLog
-from gridpact.energy.tables.row_tables import named_cells
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.table import missing_columns
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from numpy.typing import NDArray
 
     from gridpact.core.model.carbon import FloatArray, IntArray
+    from gridpact.core.model.grid import Bus
+    from gridpact.energy.tables.table import Table
 
-REQUIRED = ("start", "bus", "load_mw")
+    BoolArray = NDArray[np.bool_]
+
 POWERS = ("load_mw", "load_mvar", "generated_mw")
 VALUES_AT_ONCE = 2**18
+BUSES_SHOWN = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,137 +48,261 @@ class InjectedPart:
 
     start_s: IntArray
     load_mw: FloatArray
-    """Active load, shape (T, B), >= 0."""
+    """Load, shape (T, B), >= 0."""
     load_mvar: FloatArray
     """Reactive load, shape (T, B); positive = inductive."""
     generated_mw: FloatArray
     """Generation, shape (T, B), >= 0."""
 
+    def select(self, mask: BoolArray) -> InjectedPart:
+        """Return the snapshots that a mask of shape (T,) marks."""
+        return InjectedPart(
+            self.start_s[mask], self.load_mw[mask], self.load_mvar[mask], self.generated_mw[mask]
+        )
+
 
 @dataclass(frozen=True, slots=True)
 class Injections:
-    """A validated injections file."""
+    """The valid snapshots of an injections file, as N rows in order of time."""
 
-    path: Path
-    bus_index: Mapping[str, int]
-    snapshots: int
+    file: str
     step_s: int | None
-    """Interval between starts; None if there is only one snapshot."""
-    generates: NDArray[np.bool_]
+    """Interval between starts; None if the file has only one snapshot."""
+    start_s: IntArray
+    """Start of each row, shape (N,)."""
+    bus: IntArray
+    """Bus index of each row, shape (N,)."""
+    powers: FloatArray
+    """The `POWERS` of each row, shape (3, N); load and generation are >= 0."""
+    generates: BoolArray
     """Mask of the buses that generate in any snapshot, shape (B,)."""
-    loaded: NDArray[np.bool_]
+    loaded: BoolArray
     """Mask of the buses with nonzero load or generation in any snapshot, shape (B,)."""
+    remarks: tuple[str, ...]
+    """Descriptions of the skipped snapshots and of missing rows."""
 
     def parts(self) -> Iterator[InjectedPart]:
-        """Yield all snapshots in batches."""
-        batch_size = max(1, VALUES_AT_ONCE // len(self.bus_index))
-        starts: list[int] = []
-        tables: list[FloatArray] = []
-        previous_text, previous_start = "", None
-        for _, cells in named_cells(self.path, REQUIRED, POWERS[1:]):
-            if cells[0] != previous_text:
-                previous_text = cells[0]
-                start = instant_s(previous_text)
-                if start is not None and start != previous_start:
-                    if len(starts) == batch_size:
-                        yield _build_batch(starts, tables)
-                        starts, tables = [], []
-                    starts.append(start)
-                    previous_start = start
-                    tables.append(np.zeros((len(POWERS), len(self.bus_index))))
-            tables[-1][:, self.bus_index[cells[1]]] = [float(cell or 0.0) for cell in cells[2:]]
-        yield _build_batch(starts, tables)
+        """Yield the snapshots in batches."""
+        batch_size = max(1, VALUES_AT_ONCE // len(self.loaded))
+        all_starts = np.unique(self.start_s)
+        for first in range(0, len(all_starts), batch_size):
+            starts = all_starts[first : first + batch_size]
+            rows = slice(*np.searchsorted(self.start_s, [starts[0], starts[-1] + 1]))
+            tables = np.zeros((len(POWERS), len(starts), len(self.loaded)))
+            snapshot = np.searchsorted(starts, self.start_s[rows])
+            tables[:, snapshot, self.bus[rows]] = self.powers[:, rows]
+            yield InjectedPart(starts, *tables)
 
 
-def read_injections(path: Path, bus_ids: Sequence[str]) -> Injections:
-    """Validate an injections file against the buses of a network.
+def read_injections(path: Path, buses: Sequence[Bus]) -> Injections:
+    """Read an injections file for the buses of a network, which it names by id or by name.
 
     Raises:
-        InputError: all problems, by line and column: missing columns; times that lack a zone, are
-            out of order or are missing; unknown or duplicate buses; powers that are missing, not
-            numeric, negative or above a terawatt; or a file without rows.
+        InputError: a column is missing, a row has an unknown bus or no valid time, the times are
+            unevenly spaced, or no snapshot is valid.
     """
-    bus_index = {bus: i for i, bus in enumerate(bus_ids)}
-    problem_log = ProblemLog(path.name)
-    has_power = np.zeros((len(POWERS), len(bus_index)), dtype=np.bool_)
-    empty: dict[tuple[int, int], int] = {}
-    """First line with an empty optional cell, keyed by column and bus index."""
-    starts: list[int] = []
-    step: int | None = None
-    previous_text, seen = "", set[str]()
-    count = 0
-    for line, cells in named_cells(path, REQUIRED, POWERS[1:]):
-        if cells[0] != previous_text:
-            previous_text = cells[0]
-            start = instant_s(previous_text)
-            if start is None:
-                message = (
-                    f"start {shown(previous_text)} is not a time with a UTC offset; {INSTANT_RULE}"
-                )
-                problem_log.note(line, message)
-            elif not starts or start != starts[-1]:
-                step = _next_step(starts, start, step, line, problem_log)
-                starts, seen = [start], set()
-                count += 1
-        bus, powers = cells[1], [_parse_power(cell) for cell in cells[2:]]
-        if bus not in bus_index:
-            message = f"bus {shown(bus)} is not in the network{closest(bus, bus_index)}; correct it"
-            problem_log.note(line, message)
-        elif bus in seen:
-            problem_log.note(line, f"bus {bus} occurs twice at {previous_text}; give one row")
-        seen.add(bus)
-        for column, (name, value, cell) in enumerate(zip(POWERS, powers, cells[2:], strict=True)):
-            if not cell and name in REQUIRED:
-                message = (
-                    f"{name} of bus {bus} is empty; give the load in MW, 0 where there is none"
-                )
-                problem_log.note(line, message)
-            elif not cell and bus in bus_index:
-                empty.setdefault((column, bus_index[bus]), line)
-            elif not abs(value) <= POWER_MAX_MW or (name != "load_mvar" and value < 0.0):
-                low = -POWER_MAX_MW if name == "load_mvar" else 0.0
-                message = f"{name} {shown(cell)} of bus {bus} is not allowed; allowed: {low:g} to"
-                problem_log.note(line, f"{message} {POWER_MAX_MW:g}; correct it, or its unit")
-            elif value != 0.0 and bus in bus_index:
-                has_power[column, bus_index[bus]] = True
-    for (column, index), line in empty.items():
-        if has_power[column, index]:
-            message = (
-                f"{POWERS[column]} of bus {bus_ids[index]} is empty, but given in other rows; give"
-            )
-            problem_log.note(line, f"{message} it in every row, 0 where there is none")
-    if not count and not problem_log.count:
-        problem_log.note_file("has no rows; add one for each start and bus")
+    table = open_table(path, known_columns=("start", "bus", *POWERS))
+    problem_log = ProblemLog(table.name, table.row_term)
+    frame = _read_rows(table, problem_log)
+    bus = _find_buses(frame, buses, problem_log)
+    start_s = _read_starts(table, frame, bus, problem_log)
     if problem_log.count:
         raise InputError(problem_log.problems())
-    generates = has_power[POWERS.index("generated_mw")]
-    return Injections(path, bus_index, count, step, generates, np.logical_or.reduce(has_power))
+    step_s = _find_step_s(table.name, np.unique(start_s))
+    powers, faults = _read_powers(frame, bus, start_s)
+    remarks = []
+    for cause, rows in faults.items():
+        row = int(rows[start_s[rows].argmin()])
+        example = f"{problem_log.place(frame['line'][row])}, bus {frame['bus'][row].strip()}"
+        remarks.append(f"{describe_slots(np.unique(start_s[rows]))}: {cause}; see {example}")
+    is_valid = ~np.isin(start_s, start_s[np.concatenate([np.empty(0, int), *faults.values()])])
+    if not is_valid.any():
+        raise InputError([Problem(table.name, f"cannot trace {remark}") for remark in remarks])
+    remarks += _list_missing_rows(table.name, start_s, bus, buses, step_s)
+    rows = np.flatnonzero(is_valid)
+    rows = rows[np.argsort(start_s[rows], kind="stable")]
+    start_s, bus, powers = start_s[rows], bus[rows], powers[:, rows]
+    _move_negative_powers(table.name, powers)
+    generates, loaded = (
+        np.bincount(bus[mask], minlength=len(buses)) > 0
+        for mask in (powers[POWERS.index("generated_mw")] > 0.0, powers.any(axis=0))
+    )
+    return Injections(table.name, step_s, start_s, bus, powers, generates, loaded, tuple(remarks))
 
 
-def _next_step(
-    previous: list[int], start: int, step: int | None, line: int, problem_log: ProblemLog
-) -> int | None:
-    """Check that snapshot start times are evenly spaced, and return the time step in seconds."""
-    if not previous:
+def index_buses(buses: Sequence[Bus]) -> dict[str, list[int]]:
+    """Return the indices of the buses by id and by name. An id wins over another bus's name."""
+    named = defaultdict(list)
+    for index, bus in enumerate(buses):
+        if bus.name:
+            named[_normalise(bus.name)].append(index)
+    return {**named, **{bus.bus_id: [index] for index, bus in enumerate(buses)}}
+
+
+def describe_slots(starts_s: IntArray) -> str:
+    """Name a few snapshots by their ascending starts, or many by their number and range."""
+    if len(starts_s) <= 3:
+        return ", ".join(map(start_text, starts_s.tolist()))
+    first, last = start_text(int(starts_s[0])), start_text(int(starts_s[-1]))
+    return f"{len(starts_s)} snapshots between {first} and {last}"
+
+
+def _normalise(name: str) -> str:
+    return normalize("NFC", " ".join(name.split()))
+
+
+def _name_time_column(table: Table) -> str:
+    """Return the column `start`, whose name may go on with a zone."""
+    with_zone = (name for name in table.header if name.lower().startswith(("start (", "start [")))
+    return "start" if table.column_index("start") >= 0 else next(with_zone, "start")
+
+
+def _read_rows(table: Table, problem_log: ProblemLog) -> pl.DataFrame:
+    """Return `line`, `start`, `bus` and the file's columns of powers, without blank rows."""
+    required = [_name_time_column(table), "bus", "load_mw"]
+    names = required + [name for name in POWERS[1:] if table.column_index(name) >= 0]
+    if missing := missing_columns(table, names):
+        where = problem_log.locate(table.header_line or 1)
+        raise InputError([Problem(where, message) for message in missing.values()])
+    table.fields_min = max(map(table.column_index, required)) + 1
+    frame, _ = table.compact_rows(names, problem_log)
+    frame.columns = ["line", "start", *names[1:]]
+    frame = frame.fill_null("").filter(pl.any_horizontal(pl.exclude("line") != ""))
+    if frame.is_empty():
+        problem_log.note_file("has no rows; add one for each start and bus")
+        raise InputError(problem_log.problems())
+    return frame
+
+
+def _find_buses(frame: pl.DataFrame, buses: Sequence[Bus], problem_log: ProblemLog) -> IntArray:
+    """Return each row's bus index, and report each unknown name at its first row."""
+    known = index_buses(buses)
+    names, codes = split_distinct(frame["bus"])
+    first_rows = np.unique(codes, return_index=True)[1].tolist()
+    indices = []
+    for name, row in zip(names.str.strip_chars(), first_rows, strict=True):
+        matches = known.get(name) or known.get(_normalise(name), [])
+        indices.append(matches[0] if matches else -1)
+        if not matches:
+            hint = closest(name, known) or "; give its id or its name"
+            problem_log.note(frame["line"][row], f"bus {shown(name)} is not in the network{hint}")
+        elif len(matches) > 1:
+            ids = ", ".join(buses[index].bus_id for index in matches[:BUSES_SHOWN])
+            message = f"several buses are named {shown(name)}; give one of the ids {ids}"
+            problem_log.note(frame["line"][row], message)
+    bus: IntArray = np.array(indices)[codes]
+    return bus
+
+
+def _read_starts(
+    table: Table, frame: pl.DataFrame, bus: IntArray, problem_log: ProblemLog
+) -> IntArray:
+    """Return each row's start in Unix seconds, and report the rows without one."""
+    labels, codes = split_distinct(frame["start"])
+    labels = labels.str.strip_chars()
+    instants_s = list(map(instant_s, labels))
+    if None not in instants_s:
+        start_s: IntArray = np.array(instants_s)[codes]
+        return start_s
+    if problem_log.count:  # The rows of unknown buses cannot be told apart.
+        raise InputError(problem_log.problems())
+    # Only the order of one bus's rows tells the two passes of a repeated hour apart.
+    start_s = np.zeros(len(bus), np.int64)
+    starts_by_labels: dict[bytes, list[int]] = {}
+    name, title = _name_time_column(table), "\n".join(filter(None, table.preamble))
+    for rows in _group_rows(bus):
+        key = codes[rows].tobytes()
+        if key not in starts_by_labels:
+            cells = {name: labels.gather(codes[rows]).to_list(), "power": ["1"] * len(rows)}
+            lines = frame["line"].gather(rows).to_list()
+            columns = Columns(table.name, cells, lines, table.units, title)
+            times_s, _ = read_starts(columns, "power")
+            for line, fault in columns.faults.items():
+                problem_log.note(line, fault)
+            starts_by_labels[key] = [times_s.get(row, 0) for row in range(len(rows))]
+        start_s[rows] = starts_by_labels[key]
+    return start_s
+
+
+def _group_rows(bus: IntArray) -> list[IntArray]:
+    """Return the rows of each bus, in the file's order."""
+    order = np.argsort(bus, kind="stable")
+    return np.split(order, np.flatnonzero(np.diff(bus[order])) + 1)
+
+
+def _find_step_s(file: str, starts_s: IntArray) -> int | None:
+    """Return the length of a snapshot; every distance between starts must be a multiple of it."""
+    step_s = find_usual_step_s(starts_s - starts_s[0])
+    if not step_s:
         return None
-    interval_s = start - previous[0]
-    if interval_s <= 0:
-        message = f"start {start_text(start)} is not after {start_text(previous[0])}; sort the rows"
-        problem_log.note(line, f"{message} by start")
-    elif step is not None and interval_s != step:
-        message = f"start {start_text(start)} is {interval_s} s after the one before, in a file of"
-        problem_log.note(line, f"{message} {step} s snapshots; add the missing rows")
-    return step if step is not None or interval_s <= 0 else interval_s
+    distances_s = np.diff(starts_s)
+    if (distances_s % step_s).any():
+        index = int(np.flatnonzero(distances_s % step_s)[0])
+        message = (
+            f"start {start_text(int(starts_s[index + 1]))} is {distances_s[index]} s after the one "
+            f"before, in a file of {step_s} s snapshots; export all buses in equal steps"
+        )
+        raise InputError([Problem(file, message)])
+    return step_s
 
 
-def _parse_power(cell: str) -> float:
-    """Parse a cell in MW; return 0 if it is empty and NaN if it is not a number."""
-    try:
-        return float(cell) if cell else 0.0
-    except ValueError:
-        return math.nan
+def _read_powers(
+    frame: pl.DataFrame, bus: IntArray, start_s: IntArray
+) -> tuple[FloatArray, dict[str, IntArray]]:
+    """Return the signed powers, shape (3, N), and the faulty rows by cause."""
+    powers = np.zeros((len(POWERS), len(bus)))
+    faults = {}
+    for column, name in zip(powers, POWERS, strict=True):
+        if name not in frame.columns:
+            continue
+        # No bus has thousands of MW written with a separator, so a comma marks decimals.
+        cells = frame[name].cast(pl.String).str.strip_chars()
+        cells = cells.str.replace_many([",", "\u2212"], [".", "-"])
+        numbers = cells.cast(pl.Float64, strict=False).to_numpy()
+        is_valid, is_empty = np.abs(numbers) <= POWER_MAX_MW, (cells == "").to_numpy()
+        column[is_valid] = numbers[is_valid]
+        cause = f"{name} is not a number from {-POWER_MAX_MW:,.0f} to {POWER_MAX_MW:,.0f}"
+        faults[cause] = np.flatnonzero(~is_valid & ~is_empty)
+        if name != "load_mw":  # A bus without a plant may leave all its cells empty.
+            is_empty = is_empty & np.isin(bus, bus[column != 0.0])
+        faults[f"{name} is empty"] = np.flatnonzero(is_empty)
+    order = np.lexsort((bus, start_s))
+    repeats = np.flatnonzero((np.diff(start_s[order]) == 0) & (np.diff(bus[order]) == 0))
+    # Equal rows may be an export's overlap, or two stations at one bus, so they are faulty too.
+    faults["a bus has several rows"] = order[repeats + 1]
+    return powers, {cause: rows for cause, rows in faults.items() if len(rows)}
 
 
-def _build_batch(starts: list[int], tables: list[FloatArray]) -> InjectedPart:
-    load, reactive, generated = np.stack(tables, axis=1)
-    return InjectedPart(np.array(starts, dtype=np.int64), load, reactive, generated)
+def _move_negative_powers(file: str, powers: FloatArray) -> None:
+    """Turn a negative load into generation, and a plant's own consumption into load, in place."""
+    load, _, generated = powers
+    if generated.max() <= 0.0 and generated.min() < 0.0:
+        message = (
+            "has only negative values of generated_mw; give feed-in as a positive generated_mw, or "
+            "as a negative load_mw"
+        )
+        raise InputError([Problem(file, message)])
+    fed_in, consumed = np.maximum(-load, 0.0), np.maximum(-generated, 0.0)
+    load[:] = np.maximum(load, 0.0) + consumed
+    generated[:] = np.maximum(generated, 0.0) + fed_in
+
+
+def _list_missing_rows(
+    file: str, start_s: IntArray, bus: IntArray, buses: Sequence[Bus], step_s: int | None
+) -> Iterator[str]:
+    """Describe the snapshots without any row, and the buses that have rows in only some."""
+    starts_s = np.unique(start_s)
+    if step_s and len(gaps := np.flatnonzero(np.diff(starts_s) > step_s)):
+        count = (starts_s[-1] - starts_s[0]) // step_s + 1 - len(starts_s)
+        first = start_text(int(starts_s[gaps[0]]) + step_s)
+        slots = first if count == 1 else f"{count} snapshots, the first at {first}"
+        yield f"{slots}: {file} has no rows"
+    incomplete = [rows for rows in _group_rows(bus) if len(rows) < len(starts_s)]
+    for rows in incomplete[:BUSES_SHOWN]:
+        element = buses[bus[rows[0]]]
+        is_named = element.name and element.name != element.bus_id
+        name = f"{element.bus_id} ({element.name})" if is_named else element.bus_id
+        slots = describe_slots(np.setdiff1d(starts_s, start_s[rows]))
+        yield f"bus {name} has no row in {file}, and counts as 0 MW: {slots}"
+    if len(incomplete) > BUSES_SHOWN:
+        yield f"{len(incomplete) - BUSES_SHOWN} more buses lack rows in {file}, and count as 0 MW"

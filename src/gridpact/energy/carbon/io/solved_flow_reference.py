@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from pathlib import Path
@@ -12,13 +12,25 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_text
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.core.model.grid import NominalLoad
 from gridpact.core.units import SECONDS_PER_HOUR, W_PER_MW
 from gridpact.energy.carbon import MeterPolicy
 from gridpact.energy.carbon.checks import start_text
-from gridpact.energy.carbon.io.flow_series import FlowSeries, Intensities, fill_intensities
-from gridpact.energy.carbon.io.injections import InjectedPart, Injections, read_injections
+from gridpact.energy.carbon.io.flow_series import (
+    FlowSeries,
+    Intensities,
+    fill_intensities,
+    to_length_s,
+)
+from gridpact.energy.carbon.io.injections import (
+    InjectedPart,
+    Injections,
+    describe_slots,
+    index_buses,
+    read_injections,
+)
 from gridpact.energy.carbon.io.solved_flow import read_with_stores
 from gridpact.energy.carbon.io.solved_flow_elements import POLICIES
 from gridpact.energy.carbon.io.solved_flow_grid import flow_to_trace, solve_nominal
@@ -27,11 +39,16 @@ from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import SolvedFlow
-    from gridpact.core.model.grid import Network, PowerFlow
+    from gridpact.core.model.grid import Bus, Network, PowerFlow
+    from gridpact.energy.carbon.io.intensity_series import IntensitySeries
     from gridpact.energy.grid import GridModel
 
 PANDAPOWER_MARK = b'"_module": "pandapower'
 MARK_SEARCH_BYTES = 4096
+STORED_RESULTS = (
+    "gridpact's own power flow, which lacks some elements of this network; the results that "
+    "pandapower saved in the file are traced instead"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +109,7 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
         InputError: invalid files or options, a source without a factor, or a factor without a
             source. Errors in later batches are raised when those are read.
         SolveError: the power flow at the network's nominal load has no solution. With `injections`,
-            an unsolvable snapshot raises an InputError that names its start.
+            an unsolvable snapshot is left out.
     """
     path = Path(reference)
     if path.suffix == SUFFIX and not path.is_dir():
@@ -112,7 +129,14 @@ def load_flow_series(reference: str, options: ReadOptions, intensities: Intensit
     if network is None:
         traceable, stores = read_with_stores(path)
     else:
-        grid, flow, excluded = _solve_network(network, options.policy)
+        try:
+            grid, flow, excluded = _solve_network(network, options.policy)
+            buses = grid.buses
+        except InputError as error:
+            flow, buses = _read_stored_results(network, options.policy, error)
+            excluded = (STORED_RESULTS,)
+        intensities, idle = _match_plants(intensities, buses, flow)
+        excluded += tuple(idle)
         stores = ()
         unknown = np.full(flow.p_source_mw.shape, np.nan)
         traceable = FlowToTrace(flow, unknown, unknown)
@@ -178,6 +202,26 @@ def _solve_network(
     return network, solved, excluded
 
 
+def _read_stored_results(
+    reference: str, policy: MeterPolicy, error: InputError
+) -> tuple[SolvedFlow, tuple[Bus, ...]]:
+    """Read the results in a pandapower file, if `error` rejects it for unsupported elements.
+
+    Raises:
+        InputError: the problems of `error` in any other case, or the results are invalid.
+    """
+    from gridpact.energy.carbon.io.solved_flow_pandapower import REMEDY, read_results
+
+    form, _, file = reference.partition(":")
+    if form != "pandapower" or not any("not supported" in p.message for p in error.problems):
+        raise error
+    results = read_results(read_text(Path(file.strip())), reference, policy)
+    if results is None:
+        hint = Problem(reference, f"has no results, which could be traced instead; {REMEDY}")
+        raise InputError([*error.problems, hint]) from error
+    return results
+
+
 def _list_exclusions(network: Network) -> tuple[str, ...]:
     """Describe the elements and loads that the network's power flow excludes.
 
@@ -199,7 +243,7 @@ def _load_injection_series(
     from gridpact.energy.grid import GridModel, load_network
 
     network = load_network(reference, Path())
-    injections = read_injections(path, [bus.bus_id for bus in network.buses])
+    injections = read_injections(path, network.buses)
     if injections.step_s is not None:
         _reject_snapshot_options(options, f"{path.name} has the starts of all snapshots")
         hours = injections.step_s / SECONDS_PER_HOUR
@@ -210,36 +254,95 @@ def _load_injection_series(
         for bus, loaded in zip(network.buses, injections.loaded, strict=True)
         if loaded
     )
-    excluded = _list_exclusions(replace(network, loads=injected_loads))
-    flows = _solve_batches(GridModel(network), injections, options.policy)
-    first = next(flows)
+    left_out = [*_list_exclusions(replace(network, loads=injected_loads)), *injections.remarks]
     mean_hours = hours if injections.step_s or options.hours else 0.0
+    batches = injections.parts()
+    if intensities.imports is not None:
+        batches = _skip_import_gaps(injections, intensities.imports, mean_hours, left_out)
+    flows = _solve_batches(GridModel(network), injections, batches, options.policy, left_out)
+    first = next(flows)
+    intensities, idle = _match_plants(intensities, network.buses, first.flow)
+    left_out += idle
     parts = fill_intensities(chain([first], flows), (), intensities, mean_hours)
-    return FlowSeries(first.flow.network, (), hours, True, parts, excluded)
+    return FlowSeries(first.flow.network, (), hours, True, parts, left_out)
+
+
+def _match_plants(
+    intensities: Intensities, buses: Sequence[Bus], flow: SolvedFlow
+) -> tuple[Intensities, list[str]]:
+    """Rename the factors that give a bus by its name, and describe those of idle plants.
+
+    The same command must work on a day on which a plant stands still, so such a factor is dropped.
+    """
+    known = index_buses(buses)
+    factors, idle = {}, []
+    for name, factor in intensities.factors.items():
+        prefix, _, bus = name.partition(":")
+        matches = known.get(bus, []) if prefix == "generation" else []
+        source = f"generation:{buses[matches[0]].bus_id}" if len(matches) == 1 else name
+        if len(matches) == 1 and source not in flow.network.source_ids:
+            idle.append(f"the factor of {name}, since nothing is generated there")
+        else:
+            factors[source] = factor
+    return replace(intensities, factors=factors), idle
+
+
+def _skip_import_gaps(
+    injections: Injections, imports: IntensitySeries, hours: float, left_out: list[str]
+) -> Iterator[InjectedPart]:
+    """Yield the snapshots for which the import has an intensity, and describe the others.
+
+    Raises:
+        InputError: none has one.
+    """
+    starts_s = np.unique(injections.start_s)
+    gaps_s = starts_s[np.isnan(imports.t_per_mwh(starts_s.tolist(), to_length_s(hours)))]
+    if len(gaps_s):
+        problem = imports.explain_gap(int(gaps_s[0]))
+        if len(gaps_s) == len(starts_s):
+            raise InputError([problem])
+        left_out.append(f"{describe_slots(gaps_s)}: {problem.where} {problem.message}")
+    for part in injections.parts():
+        if (is_known := ~np.isin(part.start_s, gaps_s)).any():
+            yield part.select(is_known)
 
 
 def _solve_batches(
-    model: GridModel, injections: Injections, policy: MeterPolicy
+    model: GridModel,
+    injections: Injections,
+    batches: Iterator[InjectedPart],
+    policy: MeterPolicy,
+    left_out: list[str],
 ) -> Iterator[FlowToTrace]:
-    for part in injections.parts():
-        load_w = W_PER_MW * (part.load_mw - part.generated_mw)
-        flow = model.flow(load_w, W_PER_MW * part.load_mvar)
-        _require_converged(model, flow, injections, part)
+    """Yield the snapshots whose power flow has a solution, and describe the others at the end.
+
+    Raises:
+        InputError: none has a solution.
+    """
+    from gridpact.energy.grid import explain_collapse
+
+    def solve(part: InjectedPart) -> PowerFlow:
+        return model.flow(W_PER_MW * (part.load_mw - part.generated_mw), W_PER_MW * part.load_mvar)
+
+    failed_s: list[int] = []
+    reason, has_solution = "", False
+    for batch in batches:
+        part, flow = batch, solve(batch)
+        if len(failed := np.flatnonzero(~flow.converged)):
+            reason = reason or str(explain_collapse(model, flow, int(failed[0]))).partition(": ")[2]
+            failed_s += batch.start_s[failed].tolist()
+            if len(failed) == len(batch.start_s):
+                continue
+            part = batch.select(flow.converged)
+            flow = solve(part)
         generated_w = W_PER_MW * part.generated_mw
         solved = flow_to_trace(model.network, flow, generated_w, policy, injections.generates)
         unknown = np.full(solved.p_source_mw.shape, np.nan)
+        has_solution = True
         yield FlowToTrace(solved, unknown, unknown, part.start_s)
-
-
-def _require_converged(
-    model: GridModel, flow: PowerFlow, injections: Injections, part: InjectedPart
-) -> None:
-    from gridpact.energy.grid import SolveError, explain_collapse
-
-    failed = np.flatnonzero(~flow.converged)
-    if not len(failed):
-        return
-    collapse: SolveError = explain_collapse(model, flow, int(failed[0]))
-    reason = str(collapse).partition(": ")[2]
-    when = start_text(int(part.start_s[failed[0]]))
-    raise InputError([Problem(f"{injections.path.name}: snapshot {when}", reason)])
+    if not has_solution:
+        where = f"{injections.file}: snapshot {start_text(failed_s[0])}"
+        raise InputError([Problem(where, f"{reason}; check that the powers are in MW")])
+    if failed_s:
+        first = "in the first, " if len(failed_s) > 1 else ""
+        left_out.append(f"{describe_slots(np.array(failed_s))}: {first}{reason}")

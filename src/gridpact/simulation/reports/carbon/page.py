@@ -12,7 +12,7 @@ from gridpact.core.files import write_atomically
 from gridpact.core.model.carbon import LoadKind, SourceKind
 from gridpact.core.output_files import replace_output
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.series import TracedPart
 from gridpact.simulation.reports.carbon.figures import G_PER_T, map_figure, sankey_figure
@@ -29,7 +29,7 @@ from gridpact.simulation.reports.page.elements import plot
 from gridpact.simulation.reports.timeline import SLOTS_DRAWN_MAX, axis_text
 
 if TYPE_CHECKING:
-    from gridpact.core.model.carbon import FloatArray, FlowNetwork
+    from gridpact.core.model.carbon import FloatArray, FlowNetwork, IntArray
     from gridpact.simulation.reports.page.plots import Figure
 
 PAGE = "carbon.html"
@@ -113,10 +113,13 @@ class CarbonRecord:
         if not self._parts or self.snapshots < 2:
             return []
         starts, *tables = (np.concatenate(values) for values in zip(*self._parts, strict=True))
+        step_s = self.hours * SECONDS_PER_HOUR
         if self.by_day:
+            step_s = SECONDS_PER_DAY
             days = starts // SECONDS_PER_DAY
             tables = [_average_by_day(table, days) for table in tables]
             starts = np.unique(days) * SECONDS_PER_DAY
+        starts, tables = _fill_gaps(starts, tables, step_s)
         timeline = timeline_at(
             [axis_text(datetime.fromtimestamp(values, UTC)) for values in starts.tolist()]
         )
@@ -133,7 +136,22 @@ class CarbonRecord:
     @property
     def by_day(self) -> bool:
         """Whether a step of the plots is a day."""
-        return self.snapshots > SLOTS_DRAWN_MAX
+        span_s = self._parts[-1][0][-1] - self._parts[0][0][0] if self._parts else 0
+        steps = round(span_s / (self.hours * SECONDS_PER_HOUR)) + 1
+        return max(self.snapshots, steps) > SLOTS_DRAWN_MAX
+
+
+def _fill_gaps(
+    starts: IntArray, tables: list[FloatArray], step_s: float
+) -> tuple[IntArray, list[FloatArray]]:
+    """Insert a row of NaN for each skipped snapshot, because the plots have equal steps."""
+    rows = np.round((starts - starts[0]) / step_s).astype(np.int64)
+    if rows[-1] < len(rows):
+        return starts, tables
+    filled = [np.full((rows[-1] + 1, table.shape[1]), np.nan) for table in tables]
+    for target, table in zip(filled, tables, strict=True):
+        target[rows] = table
+    return starts[0] + round(step_s) * np.arange(rows[-1] + 1), filled
 
 
 def _average_by_day(table: FloatArray, days: FloatArray) -> FloatArray:

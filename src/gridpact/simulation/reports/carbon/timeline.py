@@ -69,7 +69,7 @@ def mix_figure(
     columns, rest = _select_sources(names, mw_or_wh)
     colours = [*COLOURS[: len(columns) - 1], REST_COLOUR] if rest else COLOURS
     for colour, (name, values) in zip(colours, columns, strict=False):
-        drawn = bars_of(timeline, name, (scale * values).tolist(), colour)
+        drawn = bars_of(timeline, name, np.nan_to_num(scale * values).tolist(), colour)
         data.append(drawn | {"yaxis": "y", "hovertemplate": f"%{{y:.4~g}} {shown_unit}"})
     layout = one_panel(timeline)
     layout["barmode"] = "stack"

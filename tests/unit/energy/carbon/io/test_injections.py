@@ -1,4 +1,4 @@
-"""Injection time series: batching, and errors reported by line."""
+"""Injection time series: layouts, batching, skipped snapshots and rejections."""
 
 from __future__ import annotations
 
@@ -8,15 +8,21 @@ import numpy as np
 import pytest
 from tests.unit.energy.carbon.io.test_solved_flow import grid_folder
 
+import gridpact
+from gridpact.apps.api.tracing import CarbonTrace
 from gridpact.core.errors import InputError
 from gridpact.core.model.carbon import FlowToTrace
+from gridpact.core.model.grid import Bus
 from gridpact.energy.carbon import MeterPolicy
 from gridpact.energy.carbon.io import injections
 from gridpact.energy.carbon.io.flow_series import Intensities
 from gridpact.energy.carbon.io.injections import read_injections
 from gridpact.energy.carbon.io.solved_flow_reference import ReadOptions, load_flow_series
+from gridpact.energy.carbon.series import TracedPart
+from gridpact.simulation.reports.carbon.page import CarbonRecord
 
-BUSES = ("a", "b", "b2", "far")
+NAMES = {"a": "Werk", "b": "", "b2": "Am Anger", "far": "Werk"}
+BUSES = [Bus(bus_id, name, 0.4, True) for bus_id, name in NAMES.items()]
 TEXT = """\
 start,bus,load_mw,generated_mw
 2024-06-01T12:00:00Z,b,0.005,
@@ -34,7 +40,7 @@ def file(folder: Path, text: str = TEXT) -> Path:
 
 def test_a_file_as_documented(tmp_path: Path) -> None:
     loaded = read_injections(file(tmp_path), BUSES)
-    assert (loaded.snapshots, loaded.step_s) == (3, 3600)
+    assert loaded.step_s == 3600
     assert loaded.generates.tolist() == [False, False, True, False]
     assert loaded.loaded.tolist() == [False, True, True, False]
     (part,) = loaded.parts()
@@ -90,40 +96,144 @@ def test_reactive_load_increases_losses(tmp_path: Path) -> None:
     assert losses[1] == pytest.approx(2 * losses[0], rel=0.05)
 
 
-def test_unsolvable_snapshot_is_reported_with_its_start(tmp_path: Path) -> None:
-    text = TEXT.replace("b,0.006", "b,60")
-    with pytest.raises(
-        InputError, match=r"loads\.csv: snapshot 2024-06-01T13:00:00Z: the power fl"
-    ):
-        series(tmp_path, text)
+def tables(folder: Path, text: str) -> list[list[list[float]]]:
+    (part,) = read_injections(file(folder, text), BUSES).parts()
+    return [part.start_s.tolist(), part.load_mw.tolist(), part.generated_mw.tolist()]
+
+
+HEADER, *ROWS = TEXT.splitlines(keepends=True)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        HEADER + "".join(sorted(ROWS, key=lambda row: row.split(",")[1], reverse=True)),
+        TEXT.replace(",b2,", ",Am  Anger,"),
+        TEXT.replace(",", ";").replace("0.", "0,").upper().replace(";B", ";b"),
+        TEXT.replace("0.005,\n", "0.005\n") + ",,,\n",
+        TEXT.replace("start", "start (Europe/Berlin)").replace("+02:00", ""),
+    ],
+)
+def test_other_layouts_give_the_same_snapshots(tmp_path: Path, text: str) -> None:
+    assert tables(tmp_path, text) == tables(tmp_path, TEXT)
+
+
+def test_negative_powers_change_sides(tmp_path: Path) -> None:
+    rows = "".join(
+        f"2024-06-01T12:00Z,{bus},{load},{generated}\n"
+        for bus, load, generated in (("a", -2, 1), ("b", 2, -1), ("b2", -2, -1))
+    )
+    assert tables(tmp_path, HEADER + rows)[1:] == [[[0, 3, 1, 0]], [[3, 0, 2, 0]]]
+
+
+@pytest.mark.parametrize("is_sorted_by_bus", [False, True])
+def test_a_repeated_hour_is_read_in_each_bus_order(tmp_path: Path, is_sorted_by_bus: bool) -> None:
+    rows = [
+        f"27.10.2024 {hour:02}:00;{bus};{load}\n"
+        for load, hour in enumerate((1, 2, 2, 3), start=1)
+        for bus in "ab"
+    ]
+    rows.sort(key=lambda row: is_sorted_by_bus and ";b;" in row)
+    starts_s, load_mw, _ = tables(tmp_path, "start (Europe/Berlin);bus;load_mw\n" + "".join(rows))
+    assert np.diff(starts_s).tolist() == [3600] * 3
+    assert load_mw == [[load, load, 0, 0] for load in (1, 2, 3, 4)]
+
+
+def trace(folder: Path, text: str, factors: dict[str, float], **options: Path) -> CarbonTrace:
+    (folder / "grid").mkdir(exist_ok=True)
+    grid = grid_folder(folder / "grid")
+    factors = {"import": 0.4, "generation": 0.1} | factors
+    return gridpact.trace(grid, factors, injections=file(folder, text), **options)
+
+
+@pytest.mark.parametrize("values_at_once", [4, 100])
+@pytest.mark.parametrize(
+    ("old", "new", "words"),
+    [
+        ("b,0.006", "b,60", "no solution"),
+        ("b,0.006", "b,six", "loads.csv:4"),
+        ("b,0.006", "b,nan", "loads.csv:4"),
+        ("b,0.006", "b,1e9", "loads.csv:4"),
+        ("b,0.006", "b,", "load_mw is empty"),
+        ("b,0.006,0", "b2,0.006,", "generated_mw is empty"),
+        (ROWS[2], ROWS[2] * 2, "several rows"),
+        (ROWS[2], "2024-06-01T15:00Z,b,0.006,0\n", "has no rows"),
+    ],
+)
+def test_a_bad_snapshot_is_named_and_the_others_keep_their_results(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    values_at_once: int,
+    old: str,
+    new: str,
+    words: str,
+) -> None:
+    expected = trace(tmp_path, TEXT, {})
+    monkeypatch.setattr(injections, "VALUES_AT_ONCE", values_at_once)
+    result = trace(tmp_path, TEXT.replace(old, new), {})
+    assert result.start_s[:2].tolist() == expected.start_s[::2].tolist()
+    np.testing.assert_allclose(result.low.load_t_per_h[:2], expected.low.load_t_per_h[::2])
+    assert any(
+        text.startswith("2024-06-01T13:00:00Z") and words in text for text in result.left_out
+    )
+
+
+def test_a_gap_in_the_imports_leaves_a_gap_on_the_page(tmp_path: Path) -> None:
+    imports = tmp_path / "imports.csv"
+    rows = "2024-06-01T12:00Z,400\n2024-06-01T13:00Z,-999\n2024-06-01T14:00Z,200\n"
+    imports.write_text("start,g/kWh\n" + rows, encoding="utf-8")
+    result = trace(tmp_path, TEXT, {}, imports=imports)
+    assert result.low.source_t_per_mwh[:, 0].tolist() == [0.4, 0.2]
+    assert any("13:00:00Z" in text and "imports.csv:3" in text for text in result.left_out)
+    record = CarbonRecord(result.low.flow.network, result.hours)
+    record.add(TracedPart(0, result.start_s, result.low, result.high, None))
+    assert "2024-06-01 13:00:00,grid,\n" in record.figures()[0].csv.replace("\r", "")
+    with pytest.raises(InputError, match="has no value at 2024-07-01T12:00:00Z"):
+        trace(tmp_path, TEXT.replace("06-01", "07-01"), {}, imports=imports)
+
+
+def test_missing_rows_are_named(tmp_path: Path) -> None:
+    first, second = read_injections(file(tmp_path), BUSES).remarks
+    assert "bus b " in first
+    assert first.endswith("2024-06-01T14:00:00Z")
+    assert "bus b2 (Am Anger)" in second
+    assert second.endswith("2024-06-01T13:00:00Z")
+    assert not read_injections(file(tmp_path, HEADER + ROWS[0] + ROWS[1]), BUSES).remarks
+
+
+def test_the_factor_of_an_idle_plant_is_accepted(tmp_path: Path) -> None:
+    result = trace(tmp_path, TEXT, {"generation:b": 0.5})
+    assert result.sources.equals(trace(tmp_path, TEXT, {}).sources)
+    assert any("generation:b," in text for text in result.left_out)
+    with pytest.raises(InputError, match="names no source"):
+        trace(tmp_path, TEXT, {"generation:c": 0.5})
+
+
+def test_a_file_without_a_solvable_snapshot_is_rejected(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match=r"loads\.csv: snapshot 2024-06-01T13:00:00Z: the power f"):
+        series(tmp_path, HEADER + ROWS[2].replace("0.006", "60"))
 
 
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [
-        ("load_mw", "load_kw", r"loads\.csv:1: has no column load_mw"),
-        ("12:00:00Z,b,", "12:00:00,b,", r"loads\.csv:2: start '2024-06-01T12:00:00' is not a time"),
+        ("load_mw", "load_kw", r"loads\.csv:1: 'load_mw' is not a column"),
+        ("12:00:00Z,b,", "12:00:00,b,", r"loads\.csv: has times without a UTC offset"),
+        ("2024-06-01T14:00:00Z", "2024-06-31T14:00:00Z", r"loads\.csv:5: .* is not a time"),
         (",b2,0.003", ",bx,0.003", r"loads\.csv:3: bus 'bx' is not in the network; did you mean"),
-        (",b2,0.003", ",b,0.003", r"loads\.csv:3: bus b occurs twice at 2024-06-01T12:00:00Z"),
-        ("0.006", "-0.006", r"loads\.csv:4: load_mw '-0.006' of bus b is not allowed; .* 0 to 1e"),
-        ("0.006", "six", r"loads\.csv:4: load_mw 'six' of bus b is not allowed"),
-        ("0.006", "nan", r"loads\.csv:4: load_mw 'nan' of bus b is not allowed"),
-        ("b,0.005,", "b,,", r"loads\.csv:2: load_mw of bus b is empty; give the load in MW, 0 wh"),
-        (",0.004", ",", r"loads\.csv:3: generated_mw of bus b2 is empty, but given in other rows"),
-        (",0.004", ",-1", r"loads\.csv:3: generated_mw '-1' of bus b2"),
-        ("T14:00", "T14:30", r"loads\.csv:5: start 2024-06-01T14:30:00Z is 5400 s after"),
-        ("T14:00", "T11:00", r"loads\.csv:5: start 2024-06-01T11:00:00Z is not after"),
+        (",b2,0.003", ",Werk,0.003", r"loads\.csv:3: several buses are named 'Werk'.* a, far"),
+        ("0.006,0", "0,006,1", r"loads\.csv:4: has 5 fields"),
+        ("T14:00", "T14:30", r"loads\.csv: start 2024-06-01T14:30:00Z is 5400 s after"),
         (TEXT[31:], "", r"loads\.csv: has no rows"),
+        (TEXT[31:], "2024-06-01T12:00Z,b,six,0", r"cannot trace .*loads\.csv:2"),
+        (TEXT[31:], "2024-06-01T12:00Z,b,0,-1", "only negative values of generated_mw"),
     ],
 )
-def test_errors_are_reported_by_line(tmp_path: Path, old: str, new: str, words: str) -> None:
+def test_faulty_files_are_rejected(tmp_path: Path, old: str, new: str, words: str) -> None:
     with pytest.raises(InputError, match=words):
         read_injections(file(tmp_path, TEXT.replace(old, new)), BUSES)
 
 
-def test_files_that_cannot_be_read(tmp_path: Path) -> None:
+def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="cannot be read"):
         read_injections(tmp_path / "none.csv", BUSES)
-    (tmp_path / "latin.csv").write_bytes(b"start,bus,load_mw\n\xff,b,1\n")
-    with pytest.raises(InputError, match="is not UTF-8"):
-        read_injections(tmp_path / "latin.csv", BUSES)

@@ -17,13 +17,13 @@ from gridpact.core.model.carbon import FlowToTrace, LoadKind, SourceKind
 from gridpact.core.model.grid import VoltageShares
 from gridpact.energy.carbon import MeterPolicy, trace
 from gridpact.energy.carbon.io.flow_series import Intensities, parse_factor
+from gridpact.energy.carbon.io.intensity_series import read_intensity_series
 from gridpact.energy.carbon.io.solved_flow import read_solved_flow
 from gridpact.energy.carbon.io.solved_flow_grid import (
     flow_to_trace,
     node_indices,
     nominal_generation,
 )
-from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
 from gridpact.energy.carbon.io.solved_flow_reference import ReadOptions, load_flow_series
 from gridpact.energy.grid import load_network, nominal_load
 
@@ -319,35 +319,11 @@ def test_imports_by_time(tmp_path: Path) -> None:
     """The third hour is written in summer time, but the slots are still one hour apart."""
     path = tmp_path / "imports.csv"
     path.write_text(IMPORTS + "2024-03-31T03:00:00+02:00,300000\n", encoding="utf-8")
-    series = read_import_intensity(path)
-    assert series.step_s == 3600
+    series = read_intensity_series(path)
+    assert (series.end_s - series.start_s).tolist() == [3600] * 3
     first = int(series.start_s[0])
     times = [first, first + 3599, first + 3600, first + 3 * 3600 - 1]
     assert series.t_per_mwh(times).tolist() == [0.4, 0.4, 0.35, 0.3]
     for outside in (first - 1, first + 3 * 3600):
         with pytest.raises(InputError, match=r"imports\.csv: has no value at 2024-03-3"):
-            series.t_per_mwh([outside])
-
-
-@pytest.mark.parametrize(
-    ("text", "words"),
-    [
-        ("start\n", "imports.csv:1: has no column mg_per_kwh"),
-        (
-            IMPORTS[:-1].replace("+01:00,350000", ",350000"),
-            "imports.csv:3: start .* is not a time with a UTC offset",
-        ),
-        (IMPORTS + "2024-03-31T05:00:00+02:00,1\n", r":4: no rows from 2024-03-31T01:00:00Z to 2"),
-        (IMPORTS + "2024-03-31T01:00:00+01:00,1\n", r":4: start 2024-03-31T00:00:00Z is not after"),
-        (IMPORTS + "noon,1\n", ":4: start 'noon' is not a time with a UTC offset"),
-        (IMPORTS + "2024-03-31T03:00:00+02:00,-1\n", ":4: mg_per_kwh '-1' is not allowed"),
-        (IMPORTS + "2024-03-31T03:00:00+02:00,nan\n", ":4: mg_per_kwh 'nan' is not allowed"),
-        (IMPORTS + "2024-03-31T03:00:00+02:00\n", ":4: mg_per_kwh '' is not allowed"),
-        (IMPORTS[: IMPORTS.rindex("2024")], "fewer than two rows"),
-    ],
-)
-def test_invalid_import_files_are_rejected(tmp_path: Path, text: str, words: str) -> None:
-    path = tmp_path / "imports.csv"
-    path.write_text(text, encoding="utf-8")
-    with pytest.raises(InputError, match=words):
-        read_import_intensity(path)
+            series.require_means([outside], 1)
