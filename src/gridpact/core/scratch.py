@@ -80,7 +80,7 @@ def remove_abandoned_folders(parent: Path) -> None:
         with suppress(OSError):  # It is in use, or another user's.
             descriptor = _lock_folder(folder)
             try:
-                if folder.lstat().st_uid == os.getuid():
+                if hasattr(os, "getuid") and folder.lstat().st_uid == os.getuid():
                     shutil.rmtree(folder)
             finally:
                 os.close(descriptor)
