@@ -10,6 +10,7 @@ from gridpact.community.findings import Finding, Level
 from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
+from gridpact.community.payments.diverted_transfers import ask_about_transfers
 from gridpact.community.question_types import Question
 from gridpact.community.readings.gross_values import ask_about_overlaps
 from gridpact.community.views.billing.grid_price_questions import ask_about_grid_prices
@@ -65,6 +66,7 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_totals(office, people),
         *ask_about_unknown_messages(office),
         *ask_about_shares(office, people),
+        *ask_about_transfers(office),
         *_ask_about_lasting_warnings(office),
     )
     return select_open(office, questions)

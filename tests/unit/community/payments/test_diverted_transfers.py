@@ -3,16 +3,25 @@
 from datetime import date
 
 import pytest
-from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, edit_members
+from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, Run, edit_members
 from tests.unit.apps.web.office_client import clicking, press
 
 from gridpact.community.actions.books.entries import CategorizeEntry
-from gridpact.community.actions.payments.bank import BookPayments
-from gridpact.community.actions.payments.bookings import book
+from gridpact.community.actions.books.other_entries import categorize_entry
+from gridpact.community.actions.monthly_run.approval import ApproveRun
+from gridpact.community.actions.payments.bank import (
+    BookPayments,
+    CreateBankFiles,
+    check_unmatched_entries,
+)
+from gridpact.community.actions.payments.bookings import book, undo
+from gridpact.community.actions.payments.reminders import Remind
 from gridpact.community.database.bank import State
+from gridpact.community.findings import Level
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import entries_of
+from gridpact.community.payments.diverted_transfers import list_doubtful_transfers
 from gridpact.community.views.books.entries import Category
 from gridpact.node.signer.keyfile import unlock
 
@@ -66,9 +75,88 @@ def test_a_decision_against_a_payer_with_an_open_invoice_is_asked_about(
     assert list_warned(unpaid, BookPayments([write_table(tmp_path, *rows)], **decision)) == warned
 
 
-def test_either_member_of_a_shared_account_may_be_the_payer(june, tmp_path):
+def test_reference_and_name_tell_the_members_of_a_shared_account_apart(june, tmp_path):
     edit_members(june, (BEN_IBAN, ADA_IBAN))
-    assert not list_warned(june, BookPayments([write_table(tmp_path, ROUNDED)], {"E1": BENS}))
+    for row, target, warned in [
+        ("1,00;Strom;A. M.", BENS, []),
+        ("0,96;Strom;Ada Moser", BENS, [ADAS]),
+        ("0,96;Strom;Ada Moser", "Ben Kern", [ADAS]),
+        ("1,00;Strom;Ada Moser", BENS, [ADAS]),
+        ("0,96;Strom;Ada Moser", ADAS, []),
+        ("0,96;Strom Ben Kern;Ada Moser", BENS, []),
+        (f"0,96;{BENS};Ada Moser", BENS, []),
+        (f"0,96;{BENS};Ada Moser", ADAS, [BENS]),
+    ]:
+        path = write_table(tmp_path, f"{row};{ADA_IBAN}")
+        assert list_warned(june, BookPayments([path], {"E1": target})) == warned, row
+    # Ada, who now owes less than Ben, pays exactly his invoice.
+    path = write_table(tmp_path, f"0,50;Strom;X;{ADA_IBAN}", f"0,96;Strom;Ada Moser;{ADA_IBAN}")
+    assert not list_warned(june, BookPayments([path], {"E1": ADAS, "E2": BENS}))
+
+
+def decide(office, *files, **decision):
+    book(office, files, unlock(office.folder / KEY), TODAY, **decision)
+
+
+@pytest.mark.parametrize("decision", [{"ignored": ["E1"]}, {"paid": {"E1": BENS}}])
+def test_the_doubt_returns_before_the_debit_until_the_entry_is_matched(june, tmp_path, decision):
+    decide(june, write_table(tmp_path, f"0,50;Strom;A. M.;{ADA_IBAN}"), **decision)
+    assert list_warned(june, CreateBankFiles()) == [ADAS]
+    assert list_warned(june, ApproveRun("2026-07")) == [ADAS]
+    decide(june, paid={"E1": ADAS})
+    assert not list_warned(june, CreateBankFiles())
+
+
+def test_the_doubt_holds_a_reminder_back(june, tmp_path):
+    edit_members(june, ("M-1;10.01.2026", ";"))
+    decide(june, write_table(tmp_path, ROUNDED), ignored=["E1"])
+    assert list_warned(june, Remind()) == [ADAS]
+    _, letters, skipped = Remind().plan(june, TODAY).preview
+    assert not letters
+    assert (ADAS, "may_have_paid") in [(row.number, reason) for row, reason in skipped]
+    assert not list_warned(june, CreateBankFiles())  # It has only Ben's debit.
+    with clicking(june.folder) as client:
+        for path in ("/office/payments", "/office/payments/reminders"):
+            assert '"/office/payments/entries/E1"' in client.get(path).text
+
+
+def test_a_donation_is_settled_for_good(june, tmp_path):
+    decide(june, write_table(tmp_path, ROUNDED), ignored=["E1"])
+    with clicking(june.folder, today=TODAY) as client:
+        page = client.get("/office")
+        assert '"/office/payments/entries/E1"' in page.text
+        press(client, page, "Leave it as it is")
+    assert not list_warned(june, CreateBankFiles())
+    undo(june, ["E1"], unlock(june.folder / KEY), TODAY)
+    decide(june, ignored=["E1"])
+    assert not list_warned(june, CreateBankFiles())
+
+
+def test_the_doubt_covers_no_later_invoice(july, tmp_path):
+    path = write_table(
+        tmp_path, ROUNDED, f"0,96;{ADAS};X;{ADA_IBAN}", f"0,96;2026-0004;X;{ADA_IBAN}"
+    )
+    decide(july, path)
+    undo(july, ["E2"], unlock(july.folder / KEY), TODAY)
+    decide(july, ignored=["E1"])
+    undo(july, ["E3"], unlock(july.folder / KEY), TODAY)
+    assert [item.references for item in list_doubtful_transfers(july)] == [(make_reference(ADAS),)]
+    decide(july, paid={"E2": ADAS})
+    assert not list_doubtful_transfers(july)
+
+
+def test_an_entry_that_an_earlier_release_has_ignored_raises_no_question(june, tmp_path):
+    decide(june, write_table(tmp_path, ROUNDED))
+    categorize_entry(june, "E1", Category("Donations"))
+    assert not list_warned(june, CreateBankFiles())
+
+
+def test_only_an_unmatched_cost_is_no_warning(june, tmp_path):
+    Run(june, 7, 3)
+    rows = ["-0,50;Fee;Bank;", "-4,50;Return;Bank;"]
+    for count, level in [(1, Level.NOTE), (2, Level.WARNING)]:
+        decide(june, write_table(tmp_path, *rows[:count]))
+        assert [item.level for item in check_unmatched_entries(june)] == [level]
 
 
 def test_a_category_is_asked_about_once(june, tmp_path):
@@ -82,6 +170,7 @@ def test_a_category_is_asked_about_once(june, tmp_path):
         press(client, page, "Continue anyway")
     assert entries_of(june)[1].state is State.IGNORED
     assert not list_warned(june, action)
+    assert list_warned(june, CreateBankFiles()) == [ADAS]
 
 
 @pytest.mark.parametrize(

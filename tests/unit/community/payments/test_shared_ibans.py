@@ -4,6 +4,7 @@ from datetime import date
 
 import pytest
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, TABLE, edit_members
+from tests.unit.apps.web.office_client import clicking, press
 
 from gridpact import Community
 from gridpact.community.actions.billing.documents import ClosePeriod
@@ -14,6 +15,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import format_member
 from gridpact.community.members.sites import Site
 from gridpact.community.office import Office
+from gridpact.community.payments.balances import batches_of
 from gridpact.community.views.questions import list_questions
 
 TODAY = date(2026, 8, 3)
@@ -61,3 +63,25 @@ def test_the_question_stays_until_it_is_answered_and_returns_only_for_another_me
     Community(june.folder).apply(LeaveAsItIs("shared-iban:m1-m2-m3"))
     edit_members(june, (SUN_IBAN, ADA_IBAN))
     assert list_ids(june) == []
+
+
+def test_an_approval_writes_no_file_and_the_pages_say_why(june):
+    edit_members(june, (BEN_IBAN, ADA_IBAN))
+    with clicking(june.folder, today=TODAY) as client:
+        page = press(client, client.get("/office/closing/2026-07/run"), "Approve without answering")
+        assert "2026-07" in Office.open(june.folder).issued_periods()
+        assert not batches_of(june)
+        for text in (page.text, client.get("/office/payments/files").text):
+            assert '<div data-finding="shared_iban">' in text
+
+
+def test_an_account_without_a_debit_or_payout_holds_no_file(june):
+    edit_members(
+        june,
+        (f"{BEN_IBAN};M-3;11.01.2026", f"{NEW_IBAN};;"),
+        (f"{ADA_IBAN};M-1;10.01.2026", f"{NEW_IBAN};;"),
+    )
+    assert list_ids(june)
+    plan = CreateBankFiles().plan(june, TODAY)
+    assert plan.preview.batches
+    assert not warns(june, CreateBankFiles())

@@ -13,7 +13,11 @@ from gridpact.community.actions.books.other_entries import (
 from gridpact.community.actions.types import Action, ActionOutcome, DirectAction, Plan, Session
 from gridpact.community.database.bank import PENDING
 from gridpact.community.payments.balances import entries_of
-from gridpact.community.payments.diverted_transfers import check_diverted_transfers
+from gridpact.community.payments.diverted_transfers import (
+    DivertedTransfer,
+    find_diverted_transfers,
+    store_questions,
+)
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.entries import Category
 from gridpact.core.errors import InputError, Problem
@@ -66,14 +70,19 @@ class CategorizeEntry(Action[None, None]):
 
     def plan(self, office: Office, today: date) -> Plan[None]:
         """Check an unmatched bank entry, for which a category decides that it pays no invoice."""
+        findings = [transfer.question.finding for transfer in self._find_diverted(office)]
+        return Plan(None, findings, needs_key=False)
+
+    def _find_diverted(self, office: Office) -> list[DivertedTransfer]:
         entries = entries_of(office).values()
         decided = [item for item in entries if item.label == self.voucher and item.state in PENDING]
-        findings = check_diverted_transfers(Reconciliation(office), decided) if decided else ()
-        return Plan(None, list(findings), needs_key=False)
+        return find_diverted_transfers(Reconciliation(office), decided) if decided else []
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the category."""
+        diverted = self._find_diverted(session.office)
         categorize_entry(session.office, self.voucher, self.category)
+        store_questions(session.office, diverted, session.today)
         return ActionOutcome(None, _describe_booking(self.voucher, self.category))
 
 

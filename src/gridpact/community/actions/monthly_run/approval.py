@@ -27,6 +27,7 @@ from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.payments.balances import FOLDER, batches_of
 from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.diverted_transfers import ask_about_transfers
 from gridpact.community.payments.held_files import locate_file
 from gridpact.community.payments.manual_payouts import check_manual_payouts
 from gridpact.community.views.backups.office_copy import require_copied
@@ -38,7 +39,7 @@ from gridpact.community.views.billing.monthly_run import (
 from gridpact.community.views.billing.periods import State
 from gridpact.community.views.members.table_questions import check_restored_accounts
 from gridpact.community.views.payments.bank_files import check_files
-from gridpact.community.views.questions import check_questions
+from gridpact.community.views.questions import check_questions, select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import NANO_PER_CENT
@@ -95,11 +96,13 @@ class ApproveRun(Action[Proposal, Report]):
         is_checked = any(run.follows_restore for run in read_runs(office.folder).values())
         bank = check_bank_records(office, today)
         questions = check_questions(office, self.period)
+        transfers = ask_about_transfers(office, {item.reference for item in earlier})
         findings = [
             *closing.findings,
             *check_balance(office, self.period, closing.preview),
             *(item for item in bank if not (is_checked and item.code == "restored")),
             *check_unmatched_entries(office),
+            *(question.finding for question in select_open(office, transfers)),
             *_describe_earlier(office, earlier),
             *check_manual_payouts(office, earlier),
             *_ask_for_answers(questions),

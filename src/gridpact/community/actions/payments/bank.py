@@ -25,11 +25,12 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import save_mappings
 from gridpact.community.findings import Finding, Level, list_findings, make_advisory
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
+from gridpact.community.member_types import key_of
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import command_line
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.payments.bad_debts import describe_late_payment
-from gridpact.community.payments.balances import entries_of, read_owners
+from gridpact.community.payments.balances import batches_of, entries_of, read_owners
 from gridpact.community.payments.batches import (
     files_for_bank,
     prepare,
@@ -42,6 +43,7 @@ from gridpact.community.payments.cash import (
     record_cash_payment,
 )
 from gridpact.community.payments.direct import mark_for_sellers, mark_paid, unmark_paid
+from gridpact.community.payments.diverted_transfers import ask_about_transfers
 from gridpact.community.payments.double_payments import check_double_payments
 from gridpact.community.payments.holds import MANDATE_UNCONFIRMED
 from gridpact.community.payments.imports import undo_import
@@ -62,6 +64,7 @@ from gridpact.core.text.translation import Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
+    from gridpact.community.banking.items import BankRow, Batch
     from gridpact.community.office import Office
 
 OUTDATED = Message(
@@ -328,10 +331,9 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
         files = files_for_bank(office, datetime.combine(today, time()))
         require_issued_items(office, files)
         doubts = make_advisory(check_bank_records(office, today)) if files.batches else []
-        shared = ask_about_shared_ibans(office, read_people(office.folder) if files.batches else ())
         findings = [
             *list_left_out(files.left_out),
-            *(question.finding for question in select_open(office, shared)),
+            *check_payment_questions(office, files.batches),
             *check_restored_accounts(office),
             *check_unmatched_entries(office),
             *check_batches(office, files.batches, today),
@@ -374,16 +376,50 @@ def list_left_out(problems: Iterable[Problem]) -> list[Finding]:
     return findings
 
 
+def check_payment_questions(office: Office, batches: Sequence[Batch]) -> list[Finding]:
+    """Return the open questions about the accounts and the invoices of these payments."""
+    if not (items := [item for batch in batches for item in batch.items]):
+        return []
+    ibans = {key_of(item.iban) for item in items}
+    people = read_people(office.folder)
+    holders = [person for person in people if key_of(person.member.party.iban) in ibans]
+    questions = (
+        *ask_about_shared_ibans(office, holders),
+        *ask_about_transfers(office, {item.reference for item in items}),
+    )
+    return [question.finding for question in select_open(office, questions)]
+
+
 def check_unmatched_entries(office: Office) -> list[Finding]:
     """Warn that a direct debit may collect an invoice that an unmatched bank entry has paid."""
-    count = sum(entry.state in PENDING for entry in entries_of(office).values())
+    rows = [entry.row for entry in entries_of(office).values() if entry.state in PENDING]
+    if not (count := len(rows)):
+        return []
+    if _are_costs(office, rows):
+        text = Message(
+            "{count} payment matches no invoice", "{count} payments match no invoice", count=count
+        )
+        return [Finding("unmatched_entries", Level.NOTE, text)]
     text = Message(
         "Members may have paid with {count} unmatched bank row. See `{command} --unmatched`.",
         "Members may have paid with {count} unmatched bank rows. See `{command} --unmatched`.",
         count=count,
         command=command_line("bank list", office.folder),
     ).in_browser(Message("Some bank entries are unmatched, so members may have paid already."))
-    return [Finding("unmatched_entries", Level.WARNING, text)] if count else []
+    return [Finding("unmatched_entries", Level.WARNING, text)]
+
+
+def _are_costs(office: Office, rows: Sequence[BankRow]) -> bool:
+    """Return whether all rows are outgoing money that can be neither a return nor a payout."""
+    if any(row.cents > 0 or row.reason or row.iban for row in rows):
+        return False
+    matcher = Reconciliation(office).matcher
+    if any(any(matcher.scanner.scan(row)) or matcher.suggest(row) for row in rows):
+        return False
+    # A table may show only the amount of a return, which is at least that of its debit.
+    amounts = (abs(item.cents) for batch in batches_of(office) for item in batch.items)
+    largest_cents = max(-row.cents for row in rows)
+    return all(cents > largest_cents for cents in amounts)
 
 
 class Withdrawal(NamedTuple):

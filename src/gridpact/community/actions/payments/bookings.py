@@ -18,7 +18,11 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.database.statements import read_mappings
 from gridpact.community.findings import Finding, Level
 from gridpact.community.payments import reassignment, remapping
-from gridpact.community.payments.diverted_transfers import check_diverted_transfers
+from gridpact.community.payments.diverted_transfers import (
+    DivertedTransfer,
+    find_diverted_transfers,
+    store_questions,
+)
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.other_items import suggest_accounts
 from gridpact.community.payments.reconciliation import Reconciliation, check_ledger_behind
@@ -105,6 +109,7 @@ class Draft:
     """The digests of the files, by which the inbox knows that they need no more attention."""
     findings: Sequence[Finding] = ()
     """The way in which the files were read, and the consequences of mappings and decisions."""
+    diverted: Sequence[DivertedTransfer] = ()
 
     @property
     def has_news(self) -> bool:
@@ -127,6 +132,7 @@ class Draft:
         """Write the bookings."""
         books = self.books
         books.commit(key)
+        store_questions(books.office, self.diverted, self.today)
         store_records(books.office, self.records)
         rows = [row for statement in self.statements for row in statement.rows]
         # A lost batch may have been planned after payments that were booked only now.
@@ -241,9 +247,12 @@ def draft_booking(
     kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
     decided = [entry for entry in books.entries.values() if entry != before[entry.id]]
     books.match_waiting()
-    findings += check_diverted_transfers(books, decided)
+    diverted = find_diverted_transfers(books, decided)
+    findings += (transfer.question.finding for transfer in diverted)
     digests = [hash_file(path) for path in files]
-    return Draft(books, today, statements, row_ids, scope, tuple(kept), records, digests, findings)
+    return Draft(
+        books, today, statements, row_ids, scope, tuple(kept), records, digests, findings, diverted
+    )
 
 
 def list_unmatched(office: Office) -> tuple[Question, ...]:

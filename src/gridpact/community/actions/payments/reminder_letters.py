@@ -21,6 +21,7 @@ from gridpact.community.mail.server import Mailer, address_of
 from gridpact.community.mail.server.failures import MailFailure
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import booked_until
+from gridpact.community.payments.diverted_transfers import find_diverted_payers
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.views.books.letters import compose_reminder, name_reminder
@@ -64,7 +65,7 @@ def send_reminders(
     with read_database(office.folder) as db:
         reminders = [item for item in select_reminders(db) if ids is None or item.id in ids]
     if ids is None:  # A statement may have been read since the letters were written.
-        payers = find_suggested_members(Reconciliation(office))
+        payers = find_suggested_members(Reconciliation(office)) | find_diverted_payers(office)
         reminders = [item for item in reminders if item.member not in payers]
     overdue = list_overdue(office, records, today)
     open_cents = {row.number: row.open_cents for row, reason in overdue if not reason}

@@ -20,6 +20,7 @@ from gridpact.community.billing.issue_log import require_payable
 from gridpact.community.database.reminders import Reminder
 from gridpact.community.findings import Finding, Level
 from gridpact.community.mail.server.failures import MailFailure
+from gridpact.community.payments.diverted_transfers import ask_about_transfers, find_diverted_payers
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.ledger_balances import sum_foreign_bookings
 from gridpact.community.payments.reconciliation import Reconciliation
@@ -34,6 +35,7 @@ from gridpact.community.views.payments.reminders import (
     list_overdue,
     plan_reminders,
 )
+from gridpact.community.views.questions import select_open
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -53,7 +55,7 @@ REASONS: dict[SkipReason, Message] = {
         "The member has paid on account, which settles no seller's invoice by itself. Assign that "
         "bank entry again, to the member and to every invoice that it should pay."
     ),
-    "may_have_paid": Message("An unmatched payment seems to be this member's. Match it first."),
+    "may_have_paid": Message("A bank entry seems to be this member's payment. Check it first."),
     "missing_statement": Message("Its payment may be in a missing bank statement."),
     "deadline_running": Message("The deadline of its last reminder has not passed."),
     "last_level": Message("It has had its final reminder."),
@@ -114,7 +116,7 @@ class Remind(Action[Reminders, list[Reminder]]):
             raise InputError([Problem("days", text)])
         records = read_records(office)
         due = plan_reminders(office, records, today, self.days)
-        likely = set(find_suggested_members(Reconciliation(office)))
+        likely = {*find_suggested_members(Reconciliation(office)), *find_diverted_payers(office)}
         payers = likely | due.in_gap | sum_foreign_bookings(office).keys()
         if self.selected is None:
             chosen = [item for item in due.reminders if item.member not in payers]
@@ -154,6 +156,10 @@ class Remind(Action[Reminders, list[Reminder]]):
         ]
         # The letters that a gap puts in doubt are withheld, so there is nothing to confirm.
         findings += (replace(item, level=Level.WARNING) for item in check_statements(office))
+        members = {letter.member for letter in due.reminders}
+        references = {name for name, member in records.owners.items() if member in members}
+        transfers = select_open(office, ask_about_transfers(office, references))
+        findings += (replace(item.finding, level=Level.WARNING) for item in transfers)
         # Scripts have always got these letters, so they are written with a warning.
         if count := sum(letter.member in due.uncovered for letter in letters):
             text = describe_uncovered(office, count)

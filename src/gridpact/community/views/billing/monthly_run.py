@@ -32,6 +32,8 @@ BANK_CODES = (
     "restored",
     "change_request_pending",
     "payout_maybe_made",
+    "shared_iban",
+    "transfer_diverted",
 )
 """The findings that hold up the SEPA files, and that approving the documents does not confirm."""
 NEGATIVE_BALANCE = "negative_balance"

@@ -23,6 +23,7 @@ from gridpact.community.database.versions import read_version
 from gridpact.community.payments.balances import batches_of, booked_until, dues, entries_of
 from gridpact.community.payments.batches import files_for_bank, require_issued_items
 from gridpact.community.payments.debit_history import DebitHistory, UnclearReturn
+from gridpact.community.payments.diverted_transfers import find_diverted_payers
 from gridpact.community.payments.holds import find_suggested_members
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.statement_balances import Coverage, read_coverage
@@ -136,8 +137,13 @@ class Finances:
 
     @cached_property
     def likely_payers(self) -> set[str]:
-        """The members to whom an unmatched bank entry may belong."""
-        return set(find_suggested_members(self.books)) if self.unmatched else set()
+        """The members to whom an unmatched or diverted bank entry may belong."""
+        return {*(find_suggested_members(self.books) if self.unmatched else ()), *self.diverted}
+
+    @cached_property
+    def diverted(self) -> dict[str, str]:
+        """The id of a bank entry that seems to be a member's but is booked otherwise, by member."""
+        return find_diverted_payers(self.office)
 
     @cached_property
     def reminders(self) -> list[Reminder]:
@@ -172,6 +178,7 @@ class Finances:
             *(dues(self.office), self.records, self.next_files, self.reminders, self.today),
             coverage=self.coverage,
             likely_payers=self.likely_payers,
+            diverted=self.diverted,
         )
 
     @cached_property

@@ -9,7 +9,7 @@ from gridpact.community.payments.holds import PAYOUT_HELD
 from gridpact.community.views.payments.reminders import LEVEL_MAX
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Sequence
+    from collections.abc import Container, Iterable, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.banking import SepaFiles
@@ -48,6 +48,8 @@ class OpenAmount(NamedTuple):
     reminder: Reminder | None
     """The invoice's latest reminder."""
     can_remind: bool
+    diverted: str = ""
+    """The id of a bank entry that seems to be the member's payment, but is booked otherwise."""
 
     @property
     def is_remainder(self) -> bool:
@@ -77,11 +79,13 @@ def list_open_amounts(
     *,
     coverage: Coverage,
     likely_payers: Container[str],
+    diverted: Mapping[str, str],
 ) -> list[OpenAmount]:
     """Return the unpaid amounts, sorted by payment state and then by size, the largest first.
 
     Args:
-        likely_payers: the members to whom an unmatched bank entry may belong.
+        likely_payers: the members to whom an unmatched or diverted bank entry may belong.
+        diverted: the id of the diverted entry, by member.
     """
     references = {item.reference for batch in planned.batches for item in batch.items}
     held = {
@@ -109,7 +113,10 @@ def list_open_amounts(
             state = "needs_statement"
         can_remind = is_late and state == "overdue" and level < LEVEL_MAX
         party = records.parties[member]
-        amounts.append(OpenAmount(due, member, party, state, is_planned, reminder, can_remind))
+        entry = diverted.get(member, "")
+        amounts.append(
+            OpenAmount(due, member, party, state, is_planned, reminder, can_remind, entry)
+        )
     order = get_args(State)
     return sorted(amounts, key=lambda amount: (order.index(amount.state), -abs(amount.due.cents)))
 

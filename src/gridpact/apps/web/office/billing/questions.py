@@ -81,6 +81,11 @@ _REMEDIES = {
         Message("Show members"),
         "/office/members",
     ),
+    "transfer_diverted": (
+        Message("A member may have paid already"),
+        Message("Review"),
+        "/office/payments/entries",
+    ),
     "mandate_restored": (
         Message("An ended mandate is back"),
         Message("Show members"),
@@ -184,6 +189,8 @@ def _build_task(question: Question) -> Task:
     title, action, path = _REMEDIES[finding.code]
     if finding.code == "tariff_without_price":
         path += f"?{urlencode({'tariff': finding.values['tariff']})}"
+    elif finding.code == "transfer_diverted":
+        path += f"/{finding.values['entry']}"
     elif finding.code == "share_not_repaid":
         path += f"?repay={question.member}#enter"
     elif question.member and path != "/office/readings":

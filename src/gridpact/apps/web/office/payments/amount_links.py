@@ -38,6 +38,8 @@ def choose_next_step(amount: OpenAmount) -> tuple[Message, str]:
     """Return the label and the page of the most useful action."""
     if amount.state == "cancelled":
         return Message("Issue replacement"), f"/office/closing/{amount.due.waits_for}"
+    if amount.state == "may_have_paid" and amount.diverted:
+        return Message("Review"), f"{PATH}/entries/{amount.diverted}"
     if amount.state == "may_have_paid":
         return Message("Match payments"), f"{PATH}/unmatched"
     if amount.state in ("at_bank", "needs_statement"):

@@ -20,6 +20,7 @@ from gridpact.community.actions.monthly_run.approval import hash_file_findings
 from gridpact.community.actions.payments.bank import (
     CreateBankFiles,
     WithdrawBankFile,
+    check_payment_questions,
     check_unmatched_entries,
     list_left_out,
 )
@@ -133,6 +134,7 @@ def show_files(request: WebRequest) -> Response[str]:
         questions=list_left_out(problem for problem in left_out if problem.code == UNKNOWN_REASON),
         unmatched=check_unmatched_entries(finances.office),
         findings=[
+            *check_payment_questions(finances.office, batches),
             *check_batches(finances.office, batches, finances.today),
             *(check_bank_records(finances.office, finances.today) if batches else ()),
         ],
