@@ -20,7 +20,7 @@ from tests.unit.ledger.days.test_penalties import (
 
 from gridpact.core.model import Phase
 from gridpact.core.units import split_by_largest_remainder
-from gridpact.ledger.rules import scoring
+from gridpact.ledger.scores import scoring
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, PENALTIES, JointDefault, Split
 from gridpact.markets.microgrid.billing import agreements_of

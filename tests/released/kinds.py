@@ -17,7 +17,7 @@ from tests.support import allowance_cases, community_cases, move_cases
 from tests.support.ledger_harness import OPERATOR, VALIDATORS, Bench, Signed
 from tests.unit.ledger import test_seat_keys
 from tests.unit.ledger.grid.test_limit_rules import OPENING_S, GridBench
-from tests.unit.ledger.rules.test_real_elections import Consortium
+from tests.unit.ledger.scores.test_real_elections import Consortium
 from tests.unit.node.written_ledger import WrittenBench
 
 from gridpact.core.model import Verdict

@@ -24,7 +24,7 @@ from gridpact.ledger.oversight.pending import list_pending_days
 from gridpact.ledger.oversight.types import list_notices
 from gridpact.ledger.policy.moves import PAUSE, Pause
 from gridpact.ledger.policy.office import get_limit_nano
-from gridpact.ledger.rules.voting import BY_SCORE
+from gridpact.ledger.scores.voting import BY_SCORE
 from gridpact.node.client.submission import read_peer_status
 from gridpact.node.membership.layout import ENDING, GENESIS
 from gridpact.node.runtime.ports import free_ports

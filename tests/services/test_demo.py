@@ -29,10 +29,10 @@ from gridpact.lab.demo_village.founding import compute_begin_s, locate_validator
 from gridpact.lab.demo_village.presets import PAPERS
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.oversight.types import Provenance, provenance_key
-from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.timetable import Lapse, lapse_key, list_plans
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
+from gridpact.ledger.scores.elections import get_weights
 from gridpact.node.engine.identity import stored_engine
 from gridpact.node.health.office_conditions import check_office
 from gridpact.node.health.stored_state import StoredState

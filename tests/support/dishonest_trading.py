@@ -25,7 +25,6 @@ from gridpact.ledger.grid.handlers import DeclareGridRules, LimitsPayload, Publi
 from gridpact.ledger.oversight.types import NoticeKind
 from gridpact.ledger.policy.office import NO_POLICY, PolicyChanges, ProposePolicy
 from gridpact.ledger.rules.device_limits import Rating, SetRating
-from gridpact.ledger.rules.elections import ELECTION, Election, get_weights
 from gridpact.ledger.rules.grid_limits import GridRules
 from gridpact.ledger.rules.transactions import (
     Ballot,
@@ -37,6 +36,7 @@ from gridpact.ledger.rules.transactions import (
     OrderPayload,
     PlaceOrder,
 )
+from gridpact.ledger.scores.elections import ELECTION, Election, get_weights
 from gridpact.markets.bilateral.terms import ContractBody, ContractTerms, SignedTerms
 
 PARTNERS = [f"validator-{number}" for number in range(2, 6)]

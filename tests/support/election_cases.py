@@ -2,9 +2,9 @@
 
 from tests.support.ledger_harness import AUDITOR
 
-from gridpact.ledger.rules.elections import Backing, BackValidator, ConfirmElection, Election
 from gridpact.ledger.rules.kinds import Kind
-from gridpact.ledger.rules.tallies import Tally
+from gridpact.ledger.scores.elections import Backing, BackValidator, ConfirmElection, Election
+from gridpact.ledger.scores.tallies import Tally
 
 BACKING, CONFIRMATION = (BackValidator(), Backing("val-1")), ConfirmElection(2, 7)
 ELECTION_BODIES = {Kind.BACK_VALIDATOR: BACKING, Kind.CONFIRM_ELECTION: (CONFIRMATION, None)}

@@ -9,7 +9,7 @@ from tests.support.ledger_harness import AUDITOR, MARKET, OTHER_MARKET, Bench, S
 from tests.support.participation_harness import ParticipationBench, report
 
 from gridpact.core.model import Phase
-from gridpact.ledger.rules.participation import ReportParticipation
+from gridpact.ledger.scores.participation import ReportParticipation
 
 NO_SIGNATURE = bytes(64)
 Row = tuple[str, str, Callable[[Any], Signed]]

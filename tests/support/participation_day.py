@@ -12,8 +12,8 @@ from gridpact.core.codec import decode
 from gridpact.core.model import Scenario
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.keys import score_key
-from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.scores.participation import ReportParticipation
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import PAPER_RULES
 from gridpact.node import LedgerStore

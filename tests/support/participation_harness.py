@@ -22,8 +22,8 @@ from gridpact.core.model import AccountMode, Phase
 from gridpact.ledger.kernel.envelope import countersign
 from gridpact.ledger.rules.genesis import PAPER_SCORING
 from gridpact.ledger.rules.keys import score_key
-from gridpact.ledger.rules.participation import ReportParticipation, acknowledgement, waited_for
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.scores.participation import ReportParticipation, acknowledgement, waited_for
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.node import SimulatedKeys
 

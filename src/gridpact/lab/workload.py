@@ -55,7 +55,7 @@ from gridpact.ledger.rules.transactions import (
     SetTariff,
     Withdraw,
 )
-from gridpact.ledger.rules.voting import ELECTED, ELECTED_MIN, FIXED
+from gridpact.ledger.scores.voting import ELECTED, ELECTED_MIN, FIXED
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
 from gridpact.node.client.submitter import NEVER_S
 from gridpact.simulation.runner.genesis import simulated_genesis

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
-from gridpact.ledger.rules.elections import ELECTION, FIXED, ConfirmElection, Election, is_waiting
 from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.scores.elections import ELECTION, FIXED, ConfirmElection, Election, is_waiting
 from gridpact.node.membership.settings import NODE
 from gridpact.node.rpc.node_state import request_node_state
 from gridpact.operations.duty import Context, Request, Step, Wake

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.model import Phase
-from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import DayPlan
+from gridpact.ledger.scores.elections import get_weights
 from gridpact.node.engine.identity import COMETBFT
 from gridpact.node.membership.settings import NODE, read_settings
 from gridpact.operations.duty import Context

@@ -178,7 +178,6 @@ from gridpact.ledger.rules.keys import (
     RulesInForce,
     VotingWeights,
 )
-from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.paths import Connection
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
@@ -234,6 +233,7 @@ from gridpact.ledger.rules.transactions import (
     Withdraw,
     order_commitment,
 )
+from gridpact.ledger.scores.participation import ReportParticipation
 from gridpact.ledger.settlement.composite_score import CompositeParts, RoundEnergy
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.markets.bilateral.acceptance import (

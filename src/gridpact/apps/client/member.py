@@ -36,7 +36,6 @@ from gridpact.core.codec import Name, Wire, decode
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import MS_PER_S, QUANTITY_MAX
-from gridpact.ledger.rules.elections import Backing, BackValidator, backing_key
 from gridpact.ledger.rules.keys import ballot_key
 from gridpact.ledger.rules.standing_instructions import SetInstructions
 from gridpact.ledger.rules.transactions import (
@@ -47,6 +46,7 @@ from gridpact.ledger.rules.transactions import (
     OrderPayload,
     PlaceOrder,
 )
+from gridpact.ledger.scores.elections import Backing, BackValidator, backing_key
 from gridpact.ledger.supply.types import (
     OPEN_END,
     ContractStep,

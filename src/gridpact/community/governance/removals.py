@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.governance.validation import change_seats
-from gridpact.ledger.rules.elections import holds_elections, keeps_voters
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.scores.elections import holds_elections, keeps_voters
 
 if TYPE_CHECKING:
     from gridpact.ledger.governance.types import Changes

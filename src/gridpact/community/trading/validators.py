@@ -21,11 +21,11 @@ from gridpact.core.files import write_atomically, written_aside
 from gridpact.core.model import Role
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.ledger.app.genesis_files import genesis_to_json
-from gridpact.ledger.rules.composite_scoring import DELEGATED
-from gridpact.ledger.rules.elections import BY_SCORE, ELECTED, ELECTIONS, FIXED, SCORED
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, GenesisParty, list_seat_problems
-from gridpact.ledger.rules.tallies import ELECTED_MIN, compute_elected_min
 from gridpact.ledger.rules.witness import VALIDATORS_MIN
+from gridpact.ledger.scores.composite_scoring import DELEGATED
+from gridpact.ledger.scores.elections import BY_SCORE, ELECTED, ELECTIONS, FIXED, SCORED
+from gridpact.ledger.scores.tallies import ELECTED_MIN, compute_elected_min
 from gridpact.node.candidacy import (
     CANDIDATE,
     Candidate,

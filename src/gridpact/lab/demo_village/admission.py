@@ -37,8 +37,8 @@ from gridpact.lab.demo_village.village import (
     match_households,
     measure_wh,
 )
-from gridpact.ledger.rules.elections import FIXED, Backing, BackValidator
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.scores.elections import FIXED, Backing, BackValidator
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.operations.agents.contract import has_schedule
 

@@ -15,7 +15,7 @@ from gridpact.lab.faults.history import History
 from gridpact.lab.workload import Signed, Workload
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.rules.keys import VOTING, VotingWeights
-from gridpact.ledger.rules.voting import ELECTED, ELECTED_MIN
+from gridpact.ledger.scores.voting import ELECTED, ELECTED_MIN
 from gridpact.node.devnet import Devnet
 
 SLOTS_A_DAY = 96

@@ -27,7 +27,7 @@ from gridpact.lab.faults.fault_types import FAULTS, Fault, left_out
 from gridpact.lab.faults.history import History, read_chain, whole_chain
 from gridpact.lab.faults.network import FaultNetwork
 from gridpact.lab.workload import Workload, voting_on
-from gridpact.ledger.rules.voting import ELECTED
+from gridpact.ledger.scores.voting import ELECTED
 from gridpact.node import audit_ledger
 from gridpact.node.devnet import PROGRAM
 

@@ -30,7 +30,7 @@ from gridpact.ledger.rules.genesis import (
     PreviousHash,
     Validator,
 )
-from gridpact.ledger.rules.voting import (
+from gridpact.ledger.scores.voting import (
     BY_SCORE,
     DELEGATED,
     ELECTED_MIN,

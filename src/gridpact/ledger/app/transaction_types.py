@@ -42,7 +42,6 @@ from gridpact.ledger.rules import (
     cancellation,
     device_limits,
     meters,
-    participation,
     paths,
     preferences,
     readings,
@@ -50,16 +49,16 @@ from gridpact.ledger.rules import (
     tariffs,
     terms_changes,
     upgrades,
-    voting,
 )
 from gridpact.ledger.rules.calendar import Calendar
-from gridpact.ledger.rules.elections import ELECTION_KINDS, ELECTION_LEAVES
 from gridpact.ledger.rules.fulfilment import FULFILMENT_LEAF
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules
 from gridpact.ledger.rules.keys import CORE_LEAVES, Leaf
 from gridpact.ledger.rules.seat_keys import RETIRED_KEYS_LEAF, SEAT_KEY_KINDS
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.scores import participation, voting
+from gridpact.ledger.scores.elections import ELECTION_KINDS, ELECTION_LEAVES
 from gridpact.ledger.succession.agreement import MOVE_KINDS, MOVE_LEAVES
 from gridpact.ledger.succession.handlers import SUCCESSION_KINDS, SUCCESSION_LEAVES
 from gridpact.ledger.supply.handlers import SUPPLY_LEAVES

@@ -35,10 +35,10 @@ from gridpact.ledger.rules.archived_days import ArchivedDays, archived_days_key,
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, KindRule, Rules
 from gridpact.ledger.rules.keys import Leaf, of_kind, slot_carbon_key, slot_key
-from gridpact.ledger.rules.rounds import list_nearby_slots
 from gridpact.ledger.rules.terms import is_date
 from gridpact.ledger.rules.timetable import schedule_key
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.scores.rounds import list_nearby_slots
 from gridpact.ledger.supply.bills import seller_bill
 
 

@@ -23,11 +23,11 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Steps, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import CLOCK, endorsement_key, slot_key, tariff_key
 from gridpact.ledger.rules.schedule import follow_timetable
-from gridpact.ledger.rules.scoring import note_deliveries, score_rounds
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE, all_have_reported
 from gridpact.ledger.rules.timetable import schedule_key
 from gridpact.ledger.rules.transactions import Barrier, Endorsement, MovePhase
-from gridpact.ledger.rules.voting import end_round
+from gridpact.ledger.scores.scoring import note_deliveries, score_rounds
+from gridpact.ledger.scores.voting import end_round
 
 
 def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:

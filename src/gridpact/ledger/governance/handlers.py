@@ -99,7 +99,6 @@ from gridpact.ledger.policy.prices import (
     find_price_proposal,
     list_price_proposals,
 )
-from gridpact.ledger.rules.elections import get_weights, keeps_voters
 from gridpact.ledger.rules.essential_roles import read_parties
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import (
@@ -122,6 +121,7 @@ from gridpact.ledger.rules.seats import (
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.transactions import Claim, Kind, RotateKey
 from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
+from gridpact.ledger.scores.elections import get_weights, keeps_voters
 
 LIFETIME_MAX_S = 366 * SECONDS_PER_DAY
 OPEN_MAX = 8

@@ -21,7 +21,6 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.log import get_logger
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.rules.elections import ELECTIONS
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seats import (
@@ -30,6 +29,7 @@ from gridpact.ledger.rules.seats import (
     list_first_seats,
     make_keyless_seat,
 )
+from gridpact.ledger.scores.elections import ELECTIONS
 from gridpact.node.membership.accepted_keys import (
     HistoryVerifier,
     close_rotations,

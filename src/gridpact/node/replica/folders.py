@@ -15,7 +15,7 @@ from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash, g
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import rules_version
-from gridpact.ledger.rules.voting import ELECTIONS, FIXED
+from gridpact.ledger.scores.voting import ELECTIONS, FIXED
 from gridpact.node.health.stored_state import StoredState
 from gridpact.node.membership.accepted_keys import (
     AcceptedRotation,

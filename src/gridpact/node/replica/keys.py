@@ -10,7 +10,7 @@ from gridpact.ledger.app.application import Application
 from gridpact.ledger.rules.interfaces import rules_version
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.ledger.rules.voting import first_weights
+from gridpact.ledger.scores.voting import first_weights
 from gridpact.node.membership.settings import ReplicaSettings
 from gridpact.node.signer.key_ring import select_key
 

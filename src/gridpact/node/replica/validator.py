@@ -12,7 +12,7 @@ from gridpact.consensus.state_machine import Decide, Finality, Keys
 from gridpact.core.codec import Wire
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.log import get_logger
-from gridpact.ledger.rules.voting import FIXED
+from gridpact.ledger.scores.voting import FIXED
 from gridpact.node.guard.report import SigningReport
 from gridpact.node.guard.service import must_ask
 from gridpact.node.health.metrics import (

@@ -50,7 +50,7 @@ from gridpact.ledger.rules.transactions import (
     Endorsement,
     MovePhase,
 )
-from gridpact.ledger.rules.voting import FIXED
+from gridpact.ledger.scores.voting import FIXED
 from gridpact.ledger.succession.types import ImportState
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess

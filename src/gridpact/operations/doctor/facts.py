@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from gridpact.core.model import Party
 from gridpact.ledger.governance.types import ChangeProposal, list_proposals
-from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES, RulesInForce
 from gridpact.ledger.rules.seats import Seats, get_seats
+from gridpact.ledger.scores.elections import get_weights
 from gridpact.node import replica
 from gridpact.node.cometbft import folders as cometbft
 from gridpact.node.cometbft import payload_exchange

@@ -2,7 +2,7 @@
 
 The validators report which acknowledgements their leader waited for. A simulation holds all keys
 and signs for every validator; real validators each sign the statements that
-`ledger.rules.participation` defines.
+`ledger.scores.participation` defines.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.ledger.kernel.envelope import countersign
 from gridpact.ledger.rules.keys import Participation, participation_key
-from gridpact.ledger.rules.participation import ReportParticipation, acknowledgement, waited_for
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.scores.participation import ReportParticipation, acknowledgement, waited_for
 
 if TYPE_CHECKING:
     from gridpact.node.rpc import RemoteEngine

@@ -15,7 +15,7 @@ from gridpact.core.log import get_logger
 from gridpact.core.model import Profiles, RunResult, Scenario, SlotResult
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.user_functions import using_rule
-from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN
+from gridpact.ledger.scores.voting import DELEGATED, ELECTED_MIN
 from gridpact.node import EnginePort, LedgerStore, SimulatedKeys, Wallet
 from gridpact.node.engine.batch import BatchEngine, BatchWallet, batch_engine
 from gridpact.node.engine.identity import EMBEDDED

@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from gridpact.core.model import Party, Role, RoundScores, Scenario
 from gridpact.ledger.rules.keys import VOTING, VotingWeights, composite_key, party_key, score_key
-from gridpact.ledger.rules.voting import DELEGATED
+from gridpact.ledger.scores.voting import DELEGATED
 from gridpact.ledger.settlement.composite_score import CompositeParts, composite_micro
 from gridpact.ledger.settlement.score_parts import ScoreParts, member_score_micro
 from gridpact.node import EnginePort

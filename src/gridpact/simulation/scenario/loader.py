@@ -27,7 +27,7 @@ from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, parse_zone, r
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.ledger.rules.genesis import PARTICIPATION_MAX
-from gridpact.ledger.rules.voting import DELEGATED
+from gridpact.ledger.scores.voting import DELEGATED
 from gridpact.simulation.scenario import simbench
 from gridpact.simulation.scenario.allowance_policy import read_allowances
 from gridpact.simulation.scenario.carbon_policy import read_carbon

@@ -21,8 +21,8 @@ from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.community.views.governance.elections import _explain, read_election
-from gridpact.ledger.rules.elections import Election
-from gridpact.ledger.rules.tallies import Tally
+from gridpact.ledger.scores.elections import Election
+from gridpact.ledger.scores.tallies import Tally
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.messages import NodeState

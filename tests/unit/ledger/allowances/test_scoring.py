@@ -11,7 +11,7 @@ from gridpact.ledger.allowances.types import Basis
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import PAPER_SCORING
 from gridpact.ledger.rules.keys import score_key
-from gridpact.ledger.rules.scoring import scores_of
+from gridpact.ledger.scores.scoring import scores_of
 from gridpact.ledger.settlement.score_parts import ScoreParts
 
 

@@ -46,7 +46,6 @@ from gridpact.core.model.preferences import Preference
 from gridpact.ledger.app.decoder import verify_payload_hash
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import Envelope, Transaction, signing_digest
-from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.terms_changes import SetTerms
@@ -63,6 +62,7 @@ from gridpact.ledger.rules.transactions import (
     RaiseRules,
     SetDayTariff,
 )
+from gridpact.ledger.scores.participation import ReportParticipation
 from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.node import SimulatedKeys
 

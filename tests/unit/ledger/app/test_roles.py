@@ -56,7 +56,6 @@ from gridpact.core.model.preferences import Preference
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.terms_changes import SetTerms
@@ -73,6 +72,7 @@ from gridpact.ledger.rules.transactions import (
     RaiseRules,
     SetDayTariff,
 )
+from gridpact.ledger.scores.participation import ReportParticipation
 from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.node import SimulatedKeys
 

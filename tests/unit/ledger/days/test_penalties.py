@@ -21,11 +21,11 @@ from gridpact.ledger.days.penalties import reassess_penalties
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.orderbook.rules import book_market
-from gridpact.ledger.rules import scoring
 from gridpact.ledger.rules.fulfilment import Fulfilment, fulfilment_key
 from gridpact.ledger.rules.genesis import HOUSEHOLD_SCORING, Deviations, Market
 from gridpact.ledger.rules.keys import composite_key
 from gridpact.ledger.rules.transactions import Kind, RaiseRules
+from gridpact.ledger.scores import scoring
 from gridpact.ledger.settlement.composite_score import CompositeParts
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, bilateral_market

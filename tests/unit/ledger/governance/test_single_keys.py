@@ -22,7 +22,7 @@ from gridpact.core.model import Phase, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.governance.types import KeyChange
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, Kind, SetDayTariff
-from gridpact.ledger.rules.voting import ELECTIONS, POLICIES
+from gridpact.ledger.scores.voting import ELECTIONS, POLICIES
 from gridpact.ledger.succession.types import NOTHING, Freeze
 from gridpact.node import SimulatedKeys
 

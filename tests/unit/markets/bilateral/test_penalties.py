@@ -17,7 +17,7 @@ from tests.support.bilateral_harness import (
 from tests.support.ledger_harness import LENGTH_S, SLOT, UNIT
 
 from gridpact.core.model import LineKind
-from gridpact.ledger.rules.scoring import NEW_MEMBER
+from gridpact.ledger.scores.scoring import NEW_MEMBER
 from gridpact.ledger.settlement import Registers
 from gridpact.markets.bilateral.io.contracts import FileContract
 from gridpact.markets.bilateral.io.settlement import FileSettlement, Round

@@ -19,8 +19,8 @@ from gridpact.community.settings import CONTRACTS
 from gridpact.community.views.energy_history.service import History
 from gridpact.consensus.engines import ENGINES
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.ledger.rules.elections import FIXED
 from gridpact.ledger.rules.terms import get_terms
+from gridpact.ledger.scores.elections import FIXED
 from gridpact.node.devnet import find_engine
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger

@@ -39,12 +39,12 @@ from gridpact.ledger.limits.approvals import list_approvers
 from gridpact.ledger.policy.day_prices import are_prices_governed
 from gridpact.ledger.policy.office import list_office_validators
 from gridpact.ledger.policy.prices import get_agreed_prices
-from gridpact.ledger.rules.elections import holds_elections
 from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.seats import get_seats, separates_duties
 from gridpact.ledger.rules.terms import TermsHistory, only_shares, terms_key
 from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
+from gridpact.ledger.scores.elections import holds_elections
 from gridpact.node.candidacy import Candidate, read_candidate
 from gridpact.node.client.outages import NodeDownError
 from gridpact.node.devnet import find_engine

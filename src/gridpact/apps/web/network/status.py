@@ -15,7 +15,7 @@ from gridpact.apps.web.network.validators import ValidatorSet, read_validators
 from gridpact.community.governance.summaries import summarize_proposals
 from gridpact.community.payments.approval_summaries import list_waiting_approvals
 from gridpact.consensus.engines import ENGINES
-from gridpact.ledger.rules.elections import FIXED
+from gridpact.ledger.scores.elections import FIXED
 from gridpact.node.duty_key import has_duties
 from gridpact.node.health.metrics import Condition
 from gridpact.node.health.office_conditions import check_readings

@@ -13,8 +13,8 @@ from gridpact.consensus.dpos.hardened.queue import BANNED_ELECTIONS
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.state_machine import Finality
 from gridpact.core.text.translation import Message
-from gridpact.ledger.rules.elections import get_weights
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.scores.elections import get_weights
 from gridpact.node.devnet import find_engine
 from gridpact.node.membership.quorum import compute_quorum_weight
 from gridpact.node.rpc.messages import NodeState, PeerStatus

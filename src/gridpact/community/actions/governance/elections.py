@@ -14,9 +14,9 @@ from gridpact.community.trading.agents import SUSPENDED, may_sign_for, open_auth
 from gridpact.community.views.governance.elections import ElectionReport, read_election
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.ledger.rules.elections import Backing, BackValidator
 from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, Kind
+from gridpact.ledger.scores.elections import Backing, BackValidator
 from gridpact.node.client.submitter import TransactionRequest
 
 if TYPE_CHECKING:

@@ -10,7 +10,10 @@ from gridpact.community.trading.validators import VOTING_POLICIES
 from gridpact.community.views.energy.public_sums import MEMBERS_MIN
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.rules.elections import (
+from gridpact.ledger.rules.keys import ballot_key
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.transactions import Ballot
+from gridpact.ledger.scores.elections import (
     BY_SCORE,
     ELECTED,
     ELECTION,
@@ -23,10 +26,7 @@ from gridpact.ledger.rules.elections import (
     holds_elections,
     is_waiting,
 )
-from gridpact.ledger.rules.keys import ballot_key
-from gridpact.ledger.rules.seats import get_seats
-from gridpact.ledger.rules.tallies import Tally, compute_elected_min
-from gridpact.ledger.rules.transactions import Ballot
+from gridpact.ledger.scores.tallies import Tally, compute_elected_min
 
 if TYPE_CHECKING:
     from gridpact.operations.view import LedgerView

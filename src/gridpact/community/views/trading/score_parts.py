@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from gridpact.core.text.translation import Message
 from gridpact.core.units import PERMILLE
 from gridpact.ledger.rules.keys import composite_key, score_key
-from gridpact.ledger.rules.scoring import NEW_MEMBER
+from gridpact.ledger.scores.scoring import NEW_MEMBER
 from gridpact.ledger.settlement.composite_score import (
     REPUTATION_PERMILLE,
     CompositeParts,

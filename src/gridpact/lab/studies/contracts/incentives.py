@@ -12,7 +12,7 @@ from gridpact.core.units import NANO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
 from gridpact.lab.studies.consensus.market import NAMES as TRADERS
 from gridpact.lab.studies.consensus.market import factors_of
 from gridpact.lab.studies.contracts.season import TARIFF, Change, agree, simulate_season
-from gridpact.ledger.rules.scoring import NEW_MEMBER
+from gridpact.ledger.scores.scoring import NEW_MEMBER
 from gridpact.ledger.settlement import Registers
 from gridpact.ledger.settlement.score_parts import (
     CONSUMER_FACTORS,

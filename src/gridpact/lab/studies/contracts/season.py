@@ -16,7 +16,7 @@ from gridpact.lab.studies.consensus.market import (
     deals_of_day,
     mean_volumes_kwh,
 )
-from gridpact.ledger.rules.scoring import NEW_MEMBER
+from gridpact.ledger.scores.scoring import NEW_MEMBER
 from gridpact.ledger.settlement import Registers
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.markets.bilateral.io.contracts import FileContract

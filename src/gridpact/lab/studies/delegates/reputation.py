@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.ledger.rules.delegates import elect_by_score
+from gridpact.ledger.scores.delegates import elect_by_score
 from gridpact.ledger.settlement.composite_score import (
     NO_ENERGY,
     REPUTATION_PERMILLE,

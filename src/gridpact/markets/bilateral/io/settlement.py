@@ -16,7 +16,7 @@ from gridpact.core.files import write_atomically
 from gridpact.core.model import BillLine, Contract, LineKind, Quality, Reading, Side, SlotTariff
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import money_nano, split_by_largest_remainder
-from gridpact.ledger.rules.scoring import NEW_MEMBER, aggregate_deals, evaluate_round
+from gridpact.ledger.scores.scoring import NEW_MEMBER, aggregate_deals, evaluate_round
 from gridpact.ledger.settlement import Registers, contract_lines, scores, trade_id
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import PAPER_RULES, after_round

@@ -69,8 +69,8 @@ def join(
     Example: `gridpact community join node --genesis genesis.json`
     """
     from gridpact.ledger.app.genesis_files import genesis_hash
-    from gridpact.ledger.rules.elections import FIXED
     from gridpact.ledger.rules.witness import list_first_witnesses
+    from gridpact.ledger.scores.elections import FIXED
     from gridpact.node.candidacy import CANDIDATE, join_network, read_candidate
     from gridpact.node.membership.layout import GENESIS
     from gridpact.node.replica.folders import read_genesis

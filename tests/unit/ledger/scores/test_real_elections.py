@@ -14,7 +14,10 @@ from gridpact.community.governance.removals import warn_of_lost_votes
 from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
 from gridpact.core.model import AccountMode, Phase, Verdict
 from gridpact.ledger.orderbook.rules import book_market
-from gridpact.ledger.rules.elections import (
+from gridpact.ledger.rules.genesis import PAPER_SCORING
+from gridpact.ledger.rules.meters import DaySpan, ServiceDays, SetMeterService
+from gridpact.ledger.rules.transactions import Ballot, CastBallot, CloseAccount, Kind
+from gridpact.ledger.scores.elections import (
     CONFIRMATION_S,
     COUNTS,
     ELECTION,
@@ -25,11 +28,8 @@ from gridpact.ledger.rules.elections import (
     backing_key,
     is_waiting,
 )
-from gridpact.ledger.rules.genesis import PAPER_SCORING
-from gridpact.ledger.rules.meters import DaySpan, ServiceDays, SetMeterService
-from gridpact.ledger.rules.tallies import Elector, count_ballots, count_delegates
-from gridpact.ledger.rules.transactions import Ballot, CastBallot, CloseAccount, Kind
-from gridpact.ledger.rules.voting import are_safe
+from gridpact.ledger.scores.tallies import Elector, count_ballots, count_delegates
+from gridpact.ledger.scores.voting import are_safe
 from gridpact.node import SimulatedKeys
 from gridpact.node.membership.quorum import has_quorum
 from gridpact.operations.view import StateView

@@ -11,12 +11,12 @@ from collections.abc import Collection, Mapping
 
 from gridpact.core.model import Party, Role
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.composite_scoring import get_composite_score, has_composite_scores
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import ballot_key, party_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Ballot
-from gridpact.ledger.rules.voting_by_score import score_of
+from gridpact.ledger.scores.composite_scoring import get_composite_score, has_composite_scores
+from gridpact.ledger.scores.voting_by_score import score_of
 
 CANDIDATES_A_DELEGATE = 3
 """Source: [WANG24], 4.2, 50 delegates of 150 nodes."""

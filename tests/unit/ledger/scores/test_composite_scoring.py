@@ -25,7 +25,7 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.rules.genesis import PAPER_SCORING, Market
 from gridpact.ledger.rules.keys import composite_key, round_energy_key
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, CloseAccount, Kind, RaiseRules
-from gridpact.ledger.rules.voting import DELEGATED, FIXED
+from gridpact.ledger.scores.voting import DELEGATED, FIXED
 from gridpact.ledger.settlement.composite_score import CompositeParts, RoundEnergy
 from gridpact.ledger.succession.carry_over import select_entries
 from gridpact.markets.requests.rules import DEFAULT_RULES, request_market

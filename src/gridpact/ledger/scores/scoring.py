@@ -13,11 +13,6 @@ import msgspec
 
 from gridpact.core.model import Side, SlotState, SlotTariff
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.composite_scoring import (
-    add_round_energy,
-    has_composite_scores,
-    update_composite_scores,
-)
 from gridpact.ledger.rules.fulfilment import (
     RoundResult,
     list_estimated,
@@ -36,8 +31,13 @@ from gridpact.ledger.rules.keys import (
     slot_key,
 )
 from gridpact.ledger.rules.metered_settlement import latest_readings
-from gridpact.ledger.rules.participation import end_of_round
-from gridpact.ledger.rules.rounds import ended_days
+from gridpact.ledger.scores.composite_scoring import (
+    add_round_energy,
+    has_composite_scores,
+    update_composite_scores,
+)
+from gridpact.ledger.scores.participation import end_of_round
+from gridpact.ledger.scores.rounds import ended_days
 from gridpact.ledger.settlement.score_parts import ScoreParts, first_parts
 from gridpact.ledger.settlement.scores import (
     Board,

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from gridpact.consensus.quorum import byzantine_quorum, majority
-from gridpact.ledger.rules.voting_by_score import weights_by_score
+from gridpact.ledger.scores.voting_by_score import weights_by_score
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
 
 

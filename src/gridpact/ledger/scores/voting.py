@@ -16,8 +16,6 @@ from gridpact.consensus.quorum import majority
 from gridpact.core.errors import invariant
 from gridpact.core.model import Party, Role, SlotState, Verdict
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
-from gridpact.ledger.rules import composite_scoring, elections, tallies
-from gridpact.ledger.rules.delegates import elect_delegates
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.interfaces import Call, Rules
 from gridpact.ledger.rules.keys import (
@@ -27,10 +25,12 @@ from gridpact.ledger.rules.keys import (
     party_key,
     slot_key,
 )
-from gridpact.ledger.rules.rounds import ended_days
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Ballot, CastBallot
-from gridpact.ledger.rules.voting_by_score import weigh_by_score
+from gridpact.ledger.scores import composite_scoring, elections, tallies
+from gridpact.ledger.scores.delegates import elect_delegates
+from gridpact.ledger.scores.rounds import ended_days
+from gridpact.ledger.scores.voting_by_score import weigh_by_score
 
 Weights = Mapping[str, int]
 """Voting weight by party."""

@@ -21,8 +21,8 @@ from tests.support.ledger_harness import (
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import Phase
 from gridpact.ledger.kernel.blocks import validators_id
-from gridpact.ledger.rules import voting
 from gridpact.ledger.rules.keys import VOTING, VotingWeights
+from gridpact.ledger.scores import voting
 from gridpact.node import SimulatedKeys
 
 EQUAL = [(name, 1) for name in VALIDATORS]

@@ -13,17 +13,19 @@ from msgspec.structs import replace
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Text, Wire
 from gridpact.core.model import Clock, Party, Role, SlotState, Verdict
 from gridpact.ledger.kernel import Account, Draft, Privacy, account_key, owner_of
-from gridpact.ledger.rules.composite_scoring import (
-    DELEGATED,
-    get_composite_score,
-)
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Call, KindRule, Rules, rules_version
 from gridpact.ledger.rules.keys import CLOCK, VOTING, Leaf, VotingWeights, ballot_key, party_key
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.seats import PHASES_BEHIND_MAX, Seats, get_seats
-from gridpact.ledger.rules.tallies import (
+from gridpact.ledger.rules.terms import StateReader, is_real_market
+from gridpact.ledger.rules.transactions import Ballot
+from gridpact.ledger.scores.composite_scoring import (
+    DELEGATED,
+    get_composite_score,
+)
+from gridpact.ledger.scores.tallies import (
     CountVotes,
     Elector,
     Tally,
@@ -32,9 +34,7 @@ from gridpact.ledger.rules.tallies import (
     count_delegates,
     count_scores,
 )
-from gridpact.ledger.rules.terms import StateReader, is_real_market
-from gridpact.ledger.rules.transactions import Ballot
-from gridpact.ledger.rules.voting_by_score import score_of
+from gridpact.ledger.scores.voting_by_score import score_of
 
 ELECTION, BACKING = "election", "backing"
 ELECTIONS_SINCE = 7

@@ -10,8 +10,8 @@ from tests.support.participation_harness import ParticipationBench
 
 from gridpact.core.codec import tagged_hash
 from gridpact.core.model import Verdict
-from gridpact.ledger.rules import participation
-from gridpact.ledger.rules.participation import acknowledgement
+from gridpact.ledger.scores import participation
+from gridpact.ledger.scores.participation import acknowledgement
 from gridpact.ledger.settlement.score_parts import POINT_MICRO, ScoreParts, member_score_micro
 
 FORGED = Verdict.ACKNOWLEDGEMENT_FORGED

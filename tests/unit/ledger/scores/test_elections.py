@@ -27,11 +27,11 @@ from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
 from gridpact.ledger.app.transaction_types import LEAVES, rules_of
 from gridpact.ledger.kernel import Draft, Entry, Privacy, State, account_key
 from gridpact.ledger.kernel.blocks import validators_id
-from gridpact.ledger.rules.delegates import elect_by_score
 from gridpact.ledger.rules.genesis import PAPER_SCORING
 from gridpact.ledger.rules.keys import VOTING, VotingWeights, ballot_key, party_key
 from gridpact.ledger.rules.transactions import Ballot, CastBallot, CloseAccount, Kind
-from gridpact.ledger.rules.voting import DELEGATED, ELECTED, ELECTED_MIN, elect
+from gridpact.ledger.scores.delegates import elect_by_score
+from gridpact.ledger.scores.voting import DELEGATED, ELECTED, ELECTED_MIN, elect
 from gridpact.node import SimulatedKeys
 
 NAMES = ("v1", "v2", "v3", "v4", "v5", "v6")

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.units import floor_divide
-from gridpact.ledger.rules.voting_by_score import weights_by_score
+from gridpact.ledger.scores.voting_by_score import weights_by_score
 from gridpact.ledger.settlement.score_parts import POINT_MICRO, SCORE_MAX_MICRO
 
 ELECTED_MIN = 4

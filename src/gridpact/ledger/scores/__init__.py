@@ -1,0 +1,1 @@
+"""Members' and validators' scores, and the voting weights and elections that follow from them."""
