@@ -12,6 +12,9 @@ LEDGER_LAYERS = (
     # a real community's records
     "days",
     "policy",
+    # the papers' subjects
+    "carbon",
+    "scores",
     # features
     "grid",
     "supply",
