@@ -53,6 +53,7 @@ from gridpact.ledger.goods.types import (
     PlaceGoodsOrder,
 )
 from gridpact.ledger.rules.calendar import calendar_key
+from gridpact.ledger.rules.fuel_history import fuel_key
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import BatchPayload, Kind, SlotReading
 from gridpact.operations.certificates import build_retirement, plan_issuance
@@ -284,6 +285,7 @@ class CertificateRun:
         keys = [
             *records,
             *(measured_key(device.owner, day) for device in devices),
+            *(fuel_key(device.owner) for device in devices),
             *(slot_key(name, slot.start_s) for slot in slots),
             final_slots_key(day),
             calendar_key(name),
