@@ -34,7 +34,8 @@ def report_stations(
     as_json: bool,
 ) -> None:
     """Write the stations' files and page if they are asked for, and print the summary."""
-    summary = summarize_stations(result) | {"notes": list(notes)}
+    summary = summarize_stations(result)
+    summary["notes"] = list(notes)
     if out is not None:
         summary["out"] = str(write_station_files(out, result))
     if plot is not None:

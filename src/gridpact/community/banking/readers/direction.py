@@ -79,7 +79,7 @@ def sign_amounts(
     return list(amounts)
 
 
-def _check_against_balance(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> str:
+def _check_against_balance(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> str | None:
     """Return the stated direction, unless the table's balance moves against it."""
     opposite = 1 if options.direction == "out" else -1
     if not _has_balance(layout, rows, layout.columns("balance"), opposite):
@@ -224,5 +224,5 @@ def _use_answer(amounts: Sequence[int], options: ReadOptions, question: InputErr
     return _apply_direction(amounts, options.direction)
 
 
-def _apply_direction(amounts: Sequence[int], direction: str) -> list[int]:
+def _apply_direction(amounts: Sequence[int], direction: str | None) -> list[int]:
     return [cents if direction == "in" else -cents for cents in amounts]

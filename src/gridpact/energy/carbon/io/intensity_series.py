@@ -32,7 +32,13 @@ if TYPE_CHECKING:
 OWN_COLUMN = "mg_per_kwh"
 MG_PER_G = 1000
 MG_PER_KWH_PER_T_PER_MWH = 1e6
-_MG_PER_MASS = {"mg": 1, "g": 1000, "kg": 10**6, "t": 10**9, "lb": Fraction("453592.37")}
+_MG_PER_MASS: dict[str, int | Fraction] = {
+    "mg": 1,
+    "g": 1000,
+    "kg": 10**6,
+    "t": 10**9,
+    "lb": Fraction("453592.37"),
+}
 _KWH_PER_ENERGY = {"kwh": 1, "mwh": 1000}
 _UNIT = re.compile(
     r"(?<![^\W\d])(mg|g|kg|t|lb)s? ?(?:co[^/ ]*(?: [eä]q?)? ?)?(?:/|per|pro) ?([km]wh)"

@@ -226,7 +226,7 @@ class _RowReader:
     def _parse_number(self, line: int, column: str, text: str) -> float:
         number = fixed_point.parse_number(text or "0", self._decimal)
         if number is not None and 0 <= number <= NUMBER_MAX * fixed_point.ONE:
-            return number / fixed_point.ONE
+            return float(number / fixed_point.ONE)
         self._log.note(line, f"{column} {shown(text)} is not allowed; allowed: 0 to {NUMBER_MAX}")
         return 0.0
 

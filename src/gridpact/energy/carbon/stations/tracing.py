@@ -318,7 +318,7 @@ class _RegionTracer:
 
     def _sum_by_bus(self, values: FloatArray) -> FloatArray:
         sums = np.zeros((len(values), len(self._region.network.buses)))
-        np.add.at(sums, (slice(None), self._bus), values)
+        np.add.at(sums.T, self._bus, values.T)
         return sums
 
     def _trace(

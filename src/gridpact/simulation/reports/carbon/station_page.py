@@ -118,7 +118,8 @@ def _read_wall_clock_s(result: StationCarbon) -> IntArray:
     """Return each slot's local time as seconds since 1970."""
     moments = (datetime.fromtimestamp(start_s, result.zone) for start_s in result.starts_s.tolist())
     offsets = (moment.utcoffset() for moment in moments)
-    return result.starts_s + [int(offset.total_seconds()) if offset else 0 for offset in offsets]
+    offsets_s = [int(offset.total_seconds()) if offset else 0 for offset in offsets]
+    return result.starts_s + np.array(offsets_s, np.int64)
 
 
 def _average_by(keys: IntArray, values: FloatArray) -> FloatArray:
