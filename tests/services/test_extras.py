@@ -4,14 +4,15 @@ import re
 import shutil
 import socket
 import subprocess
-import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from urllib.error import URLError
 from urllib.request import ProxyHandler, build_opener
 
 import polars as pl
 import pytest
 from tests.support.extra_environments import EXTRAS, create_environment
+from tests.support.node_runs import wait_until
 from tests.support.waiting import HANG_S
 
 from gridpact.lab.invoice_sender import fill_in_sender
@@ -122,14 +123,17 @@ def test_web_serves_an_office(installation):
     installation.run("community init office --name Sonnfeld --unsealed")
     with socket.create_server(("127.0.0.1", 0)) as probe:
         port = probe.getsockname()[1]
-    opener, deadline = build_opener(ProxyHandler({})), time.monotonic() + HANG_S
-    status = None
+    opener, statuses = build_opener(ProxyHandler({})), []
+
+    def has_answered():
+        assert server.poll() is None
+        with suppress(URLError), opener.open(f"http://127.0.0.1:{port}/sign-in") as response:
+            statuses.append(response.status)
+        return statuses
+
     with installation.start(f"serve office --port {port}") as server:
-        while not status and server.poll() is None and time.monotonic() < deadline:
-            time.sleep(0.1)
-            with suppress(OSError), opener.open(f"http://127.0.0.1:{port}/sign-in") as response:
-                status = response.status
-    assert status == 200
+        wait_until(has_answered)
+    assert statuses == [200]
 
 
 def test_node_runs_and_governs_validators(installation):
