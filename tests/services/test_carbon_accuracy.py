@@ -9,6 +9,7 @@ from pathlib import Path
 
 from tests.unit.simulation.runner.small_day import traced
 
+from gridpact.core.model import Plant
 from gridpact.node import audit_ledger
 from gridpact.simulation.runner import run_scenario
 
@@ -23,6 +24,9 @@ def test_a_validator_with_wrong_carbon_results_loses_its_seat(tmp_path: Path) ->
         path.write_text(json.dumps(grid))
 
     scenario = replace(traced(tmp_path), first_day=date(2024, 3, 6), days=2, slot_length_s=21_600)
+    # The other validators agree with the grid operator only if they read the fuel too.
+    *others, last = scenario.members
+    scenario = replace(scenario, members=(*others, replace(last, plant=Plant("gas"))))
     ledger = tmp_path / "ledger"
     result = run_scenario(scenario, ledger, misplace_members, engine="ea-dpos", validators=5)
     names = [path.parent.name for path in sorted(network.glob("*/grid.json"))]

@@ -13,6 +13,7 @@ from gridpact.core.model.assets import (
     FlexibleLoad,
     Planning,
 )
+from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.model.devices import HeatPump, Trips
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference
 
@@ -119,7 +120,7 @@ SUN = "pv-rooftop"
 
 @dataclass(frozen=True, slots=True)
 class Plant:
-    """Attributes of a member's plant that appear on certificates."""
+    """Attributes of a member's plant that determine its certificates and its carbon."""
 
     technology: str = ""
     """Technology as named by certificate schemes; empty if not declared."""
@@ -128,6 +129,15 @@ class Plant:
     column: str = ""
     """Profile column with the gross generation of a member whose `registers` measure the grid
     connection; empty if the plant has no meter of its own."""
+    stated_mg_per_kwh: int | None = None
+    """Emission factor of a plant that burns a fuel; None if not declared."""
+
+    @property
+    def fuel_mg_per_kwh(self) -> int | None:
+        """Declared emission factor, or else the fuel's default; None if it burns no fuel."""
+        if self.stated_mg_per_kwh is not None:
+            return self.stated_mg_per_kwh
+        return FUEL_MG_PER_KWH.get(self.technology)
 
 
 @dataclass(frozen=True, slots=True)

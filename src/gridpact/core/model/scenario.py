@@ -269,3 +269,8 @@ class Scenario:
     """Outdoor temperature for heat pumps; None uses the default year."""
     version: int = 1
     """Version of the scenario. From 2 on, it is settled by the rules of a real community."""
+
+    @property
+    def has_fuels(self) -> bool:
+        """Whether a member's plant burns a fuel."""
+        return any(member.plant.fuel_mg_per_kwh is not None for member in self.members)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import SUN, Quality, Repeats
+from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -92,14 +93,14 @@ def more_fed_in(
 def list_uncertified_warnings(members: Iterable[Member], scheme: Scheme) -> tuple[str, ...]:
     """Warn about plants that get no certificates because their technology is missing or excluded.
 
-    A member with the technology `other` has opted out, and is not named.
+    A plant with a fuel or the technology `other` is not named, because it expects none.
     """
     plants = [member for member in members if member.pv_column]
     unknown = [plant.participant_id for plant in plants if not plant.technology]
     foreign = {
         plant.participant_id: plant.technology
         for plant in plants
-        if plant.technology not in {"", OTHER, *scheme.technologies}
+        if plant.technology not in {"", OTHER, *FUEL_MG_PER_KWH, *scheme.technologies}
     }
     remarks = [
         f"{name} gets no certificates: {scheme.scheme} has none for {technology}"

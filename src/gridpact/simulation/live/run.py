@@ -19,8 +19,11 @@ from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.log import get_logger
 from gridpact.core.model import Phase, Profiles, Scenario, SlotState
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.carbon.fuels import FUEL_LEAF, Fuel, list_fuels
+from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.node import LedgerStore, SimulatedKeys, Wallet
+from gridpact.node.health.stored_state import StoredState
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.view import StateView
 from gridpact.simulation.live.day_view import DayBook
@@ -30,6 +33,7 @@ from gridpact.simulation.live.limits import LiveLimits, price_range
 from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
 from gridpact.simulation.live.replay import WAITS, ReplayingEngine
 from gridpact.simulation.runner import DayTrader, genesis_of
+from gridpact.simulation.runner.genesis import build_fuels
 from gridpact.simulation.runner.standing_limits import TakesLimits
 from gridpact.simulation.scenario import homes_of, import_mg_per_kwh, load_profiles, prices_of
 from gridpact.simulation.scenario.series_tables import check_series
@@ -167,7 +171,7 @@ async def open_run(
     else:
         profiles = await asyncio.to_thread(load_profiles, scenario)
     genesis = genesis_of(scenario, SimulatedKeys(scenario.seed), is_live=True)
-    store = _open_store(folder, genesis)
+    store = _open_store(folder, genesis, build_fuels(scenario))
     if store.genesis.markets[0].community_rules != genesis.markets[0].community_rules:
         _log.warning("this ledger stays in scenario version 1; the next one gets version 2")
         scenario = replace(scenario, version=1)
@@ -178,7 +182,7 @@ async def open_run(
     return run
 
 
-def _open_store(folder: Path, genesis: Genesis) -> LedgerStore:
+def _open_store(folder: Path, genesis: Genesis, fuels: dict[str, Fuel]) -> LedgerStore:
     """Open the folder's ledger, or create it."""
     if (folder / LEDGER).exists():
         store = LedgerStore.open(folder / LEDGER)
@@ -189,7 +193,9 @@ def _open_store(folder: Path, genesis: Genesis) -> LedgerStore:
             as_begun = msgspec.structs.replace(as_begun, markets=[market])
         is_same = genesis_hash(store.genesis) == genesis_hash(as_begun)
         if is_same and store.keys_with_prefix("slot/"):
-            return store
+            if _read_fuels(store) == fuels:
+                return store
+            is_same = False  # The ledger would reject carbon that is traced with other factors.
         store.close()
         if not is_same:
             text = "holds the ledger of another market; choose another folder, or delete this one"
@@ -200,6 +206,13 @@ def _open_store(folder: Path, genesis: Genesis) -> LedgerStore:
     store = LedgerStore.create(folder / LEDGER, genesis)
     write_atomically(folder / LEDGER / WAITS, b"")
     return store
+
+
+def _read_fuels(store: LedgerStore) -> dict[str, Fuel]:
+    """Return the fuel of each member that has one on a ledger."""
+    state = StoredState(store)
+    owners = map(owner_of, store.keys_with_prefix(f"{FUEL_LEAF.name}/"))
+    return {owner: list_fuels(state, owner)[-1] for owner in owners}
 
 
 def _load_from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profiles]:

@@ -98,6 +98,8 @@ class MarketReport:
     def __init__(self, result: RunResult) -> None:
         self.result, self.totals = result, totals_of(result)
         self.currency = result.scenario.currency
+        if result.scenario.has_fuels:
+            self.generation = "generation"
         if only_connections(result.scenario.members):
             self.consumption, self.generation = "energy taken", "energy fed in"
             if differs_from_meters(result):

@@ -31,7 +31,7 @@ from gridpact.simulation.scenario import import_mg_per_kwh
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import CarbonPolicy, NetworkPolicy, Profiles, Scenario
+    from gridpact.core.model import CarbonPolicy, CarbonRules, NetworkPolicy, Profiles, Scenario
     from gridpact.core.model.carbon import FloatArray, Trace
     from gridpact.core.model.grid import Network, PowerFlow
     from gridpact.core.quantize import IntArray
@@ -69,6 +69,7 @@ class CarbonRun:
     _connections: Connections = field(init=False)
     _tracer: SlotTracer = field(init=False)
     imports_mg_per_kwh: list[int] = field(init=False)
+    _plants_mg_per_kwh: list[int] | None = field(init=False)
     _most: float = -1.0
     _traced: dict[int, TracedSlot] = field(default_factory=dict)
     _sent: list[int] = field(default_factory=list)
@@ -82,6 +83,7 @@ class CarbonRun:
         network = cast("NetworkPolicy", self.scenario.network)
         self._connections = list_connections(network, self.scenario.members)
         self._tracer = SlotTracer(self._connections, self.network, self.policy.rules)
+        self._plants_mg_per_kwh = list_plant_factors(self.scenario, self.policy.rules)
         self.slots = [None] * len(starts)
         shape = (len(self.scenario.members), len(starts))
         self.import_share = np.full(shape, np.nan, dtype=np.float32)
@@ -147,9 +149,8 @@ class CarbonRun:
                 held_ug[row] -= discharged_ug[row]
             energies = delivered.load_wh, output_wh, delivered.charged_wh, delivered.discharged_wh
             length_s = self.profiles.slots[index].length_s
-            inputs.append(
-                SlotEnergies(length_s, self.imports_mg_per_kwh[index], energies, discharged_ug)
-            )
+            imports, plants = self.imports_mg_per_kwh[index], self._plants_mg_per_kwh
+            inputs.append(SlotEnergies(length_s, imports, energies, discharged_ug, plants))
         for index, traced in enumerate(self._tracer.trace_homes(homes, inputs), first):
             self.slots[index] = traced.slot
             if self.on_ledger:
@@ -199,6 +200,14 @@ class CarbonRun:
         spread = float(np.std(mix.t_per_mwh[used])) if any(used) else 0.0
         if spread > self._most:
             self.mixed, self._most = (index, traced.trace), spread
+
+
+def list_plant_factors(scenario: Scenario, rules: CarbonRules) -> list[int] | None:
+    """Return the emission factor of each member's plant in mg/kWh; None if none burns a fuel."""
+    if not scenario.has_fuels:
+        return None
+    fuels = (member.plant.fuel_mg_per_kwh for member in scenario.members)
+    return [rules.generation_mg_per_kwh if factor is None else factor for factor in fuels]
 
 
 def _release_ug(held_ug: int, row: int, delivered: PhysicalFlows) -> int:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from gridpact.core.codec import decode
 from gridpact.core.errors import InputError, Problem
@@ -29,10 +29,11 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.node import LedgerStore
 from gridpact.operations.carbon_tracing import SlotTracer
+from gridpact.simulation.runner.carbon import list_plant_factors
 from gridpact.simulation.runner.grid_operator import GridOperator
 
 if TYPE_CHECKING:
-    from gridpact.core.model import Scenario
+    from gridpact.core.model import CarbonPolicy, Scenario
 
 
 @dataclass(slots=True)
@@ -146,6 +147,7 @@ def _compare(
             "or members connected elsewhere"
         )
         return
+    plants = list_plant_factors(scenario, cast("CarbonPolicy", scenario.carbon).rules)
     slots = row.following(body.first_start_s, len(body.slots))
     parts = [[allotment.parts[name][offset] for name in names] for offset in range(len(slots))]
     flows = lines.solve(
@@ -160,7 +162,7 @@ def _compare(
             found.violations.append(f"{where}: the power flow has no solution for these readings")
             continue
         try:
-            retraced = tracer.trace(slot.length_s, flow, stated.import_mg_per_kwh, members)
+            retraced = tracer.trace(slot.length_s, flow, stated.import_mg_per_kwh, members, plants)
         except TracingError as error:
             found.violations.append(f"{where}: {error}")
             continue

@@ -2,7 +2,7 @@
 
 `python -m gridpact.simulation.runner.carbon_validator SEED FOLDER` runs it. A simulated ledger has
 no timetable, so the run connects to a socket when a day's allocation is pending. The response is a
-line with the error, if any. Energies come from the validator's own ledger.
+line with the error, if any. Energies and fuels come from the validator's own ledger.
 """
 
 from __future__ import annotations
@@ -17,11 +17,12 @@ from typing import cast
 import msgspec
 
 from gridpact.core.errors import GridpactError
-from gridpact.core.model import CarbonRules
+from gridpact.core.model import CarbonRules, SlotState
 from gridpact.energy.carbon import TracingError
 from gridpact.energy.grid import GridModel, load_network
+from gridpact.ledger.carbon.factors import get_generation_mg_per_kwh
 from gridpact.ledger.carbon.tracing_accuracy import ReportCarbon, summarize_carbon
-from gridpact.ledger.rules.keys import CLOCK
+from gridpact.ledger.rules.keys import CLOCK, slot_key
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,
@@ -44,11 +45,16 @@ def trace_pending(home: Path) -> list[ReportCarbon]:
     grid = msgspec.json.decode((home / GRID_FILE).read_bytes(), type=ValidatorGrid)
     with read_ledger(home / LEDGER) as view:
         market, allotments = view.genesis.markets[0], view.pending(Kind.SLOT_CARBON)
-        parts = {}
+        parts, factors = {}, {}
         for pending in view.pending(Kind.MEMBER_CARBON):
             part = cast("AllotMemberCarbon", pending.body)
             slots = cast("MemberCarbonPayload", pending.payload).slots
-            parts[part.first_start_s, part.participant] = slots
+            where = part.first_start_s, part.participant
+            parts[where] = slots
+            # A run allots the slots of one day at a time.
+            first = cast("SlotState", view.value(slot_key(market.market, part.first_start_s)))
+            day = first.tariff.billing_day
+            factors[where] = get_generation_mg_per_kwh(view, market, part.participant, day)
     connections, length_s = grid.connections, market.slot_length_s
     model = GridModel(load_network(connections.network, Path(grid.folder)))
     tracer = SlotTracer(connections, model.network, cast("CarbonRules", market.carbon))
@@ -57,10 +63,11 @@ def trace_pending(home: Path) -> list[ReportCarbon]:
         body, results = cast("AllotSlotCarbon", pending.body), []
         if missing := [n for n in connections.members if (body.first_start_s, n) not in parts]:
             raise TracingError(f"the allocation has no energies of {', '.join(missing)}")
+        plants = [factors[body.first_start_s, name] for name in connections.members]
         for offset, slot in enumerate(body.slots):
             members = [parts[body.first_start_s, name][offset] for name in connections.members]
             (traced,) = tracer.trace_energies(
-                model, [length_s], [slot.import_mg_per_kwh], [members]
+                model, [length_s], [slot.import_mg_per_kwh], [members], plants
             )
             results.append(summarize_carbon(traced.slot))
         reports.append(ReportCarbon(body.market, body.first_start_s, results, 0))

@@ -26,6 +26,7 @@ from gridpact.core.model import (
 from gridpact.core.model.preferences import NO_PREFERENCE
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION
+from gridpact.ledger.carbon.fuels import FUELS_SINCE, Fuel, SetFuel
 from gridpact.ledger.rules.genesis import (
     DEFAULT_LIMITS,
     PAPER_SCORING,
@@ -40,7 +41,7 @@ from gridpact.ledger.rules.interfaces import SIMULATION_RULES, SIMULATION_RULES_
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, SIMULATION_PARTY
 from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, Kind
-from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
+from gridpact.ledger.scores.voting import DELEGATED, ELECTED_MIN, FIXED
 from gridpact.node.client.submitter import TransactionRequest
 from gridpact.simulation.runner.outbox import Outbox
 from gridpact.simulation.runner.registration import MemberRegistration, list_registration_bodies
@@ -86,7 +87,7 @@ def genesis_of(
     rules = max(choose_rules(scenario), SIMULATION_RULES_MAX if checks_carbon else 0)
     retail = (s.prices_micro_per_kwh for s in scenario.tariff.series if s.price == "retail")
     if is_live and any(min(prices) < 0 for prices in retail):
-        rules = NEGATIVE_RETAIL_SINCE
+        rules = max(rules, NEGATIVE_RETAIL_SINCE)
     if rules >= SEPARATION_SINCE:
         # Otherwise the limit on an office's bookings would reject deposits and cap trades of goods.
         extra_roles[SIMULATION_PARTY] = Role.AUDITOR
@@ -110,6 +111,8 @@ def choose_rules(scenario: Scenario) -> int:
 
     Other scenarios keep their released rules, and therefore their results and hashes.
     """
+    if build_fuels(scenario):
+        return FUELS_SINCE
     if has_negative_retail(scenario):
         return NEGATIVE_RETAIL_SINCE
     needs_latest = [
@@ -249,6 +252,23 @@ def list_preferences(scenario: Scenario) -> list[tuple[Kind, Wire, Wire | None]]
         for member in scenario.members
         if member.preference != NO_PREFERENCE
     ]
+
+
+def build_fuels(scenario: Scenario) -> dict[str, Fuel]:
+    """Return the fuel of each member that has one; without carbon, a ledger needs none."""
+    if scenario.carbon is None:
+        return {}
+    first_day = billing_day(scenario, 0)
+    return {
+        member.participant_id: Fuel(first_day, member.technology, mg_per_kwh)  # type: ignore[arg-type]
+        for member in scenario.members
+        if (mg_per_kwh := member.plant.fuel_mg_per_kwh) is not None
+    }
+
+
+def list_fuel_transactions(scenario: Scenario) -> list[tuple[Kind, Wire, Wire | None]]:
+    """Return the transactions that set the fuels of the members' plants."""
+    return [(Kind.FUEL, SetFuel(name, 0), fuel) for name, fuel in build_fuels(scenario).items()]
 
 
 def billing_day(scenario: Scenario, day: int) -> str:

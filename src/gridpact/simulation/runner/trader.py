@@ -45,6 +45,7 @@ from gridpact.simulation.runner.duties import SimulatedDuties
 from gridpact.simulation.runner.genesis import (
     billing_day,
     has_community_rules,
+    list_fuel_transactions,
     list_preferences,
     list_tariffs,
     market_of,
@@ -181,7 +182,7 @@ class DayTrader:
         await self.outbox.submit_checked(
             registrations(self.scenario, self.players.meters, self.outbox)
         )
-        stated = list_preferences(self.scenario)
+        stated = list_preferences(self.scenario) + list_fuel_transactions(self.scenario)
         await self.outbox.submit_checked(self.outbox.by_operator(*fields) for fields in stated)
         if list_registrations := getattr(self.players, "list_registrations", None):
             await self.outbox.submit_checked(list_registrations())

@@ -43,7 +43,7 @@ OWN_KEYS = (
     *(f"{kind}_percent" for kind in (PV, *DEVICE_TABLES)),
 )
 """Keys that steer the draws. All others are those of a [[participant]]."""
-PLANT_KEYS = ("technology", "commissioned", "export_max_w")
+PLANT_KEYS = ("technology", "commissioned", "generation_mg_per_kwh", "export_max_w")
 """Participant keys that only the homes with PV receive."""
 _PLANNED_KEYS = (VEHICLE, HEAT_PUMP, "deferrable", "flexible", "export_max_w")
 """Participant keys that, like a battery, give a home something to plan."""

@@ -106,10 +106,14 @@ def _check_carbon(scenario: Scenario) -> Iterator[tuple[str, str]]:
     if carbon.imports is not None:
         with suppress(InputError):  # The loader reports the problems of the file.
             factors["imports"] = int(read_imports(carbon.imports).mg_per_kwh.max())
+    factors = {f"carbon.{key}": factor for key, factor in factors.items()}
+    for member in scenario.members:
+        key = f"participant[{member.participant_id}].generation_mg_per_kwh"
+        factors[key] = member.plant.stated_mg_per_kwh or 0
     for key, factor in factors.items():
         if 0 < factor < CARBON_MIN_MG_PER_KWH:
             remedy = f"if you mean {factor} g/kWh, write {factor * 1000}"
-            yield f"carbon.{key}", f"{factor} mg/kWh; {remedy}"
+            yield key, f"{factor} mg/kWh; {remedy}"
 
 
 def _check_members(scenario: Scenario) -> Iterator[tuple[str, str]]:

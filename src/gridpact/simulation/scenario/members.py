@@ -24,15 +24,17 @@ from gridpact.core.model import (
     Plant,
     Quoting,
 )
+from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.model.certificate_schemes import RENEWABLE
 from gridpact.core.plugins import list_plugins
-from gridpact.core.units import INT64_MAX, SECONDS_PER_HOUR
+from gridpact.core.units import INT64_MAX, MG_PER_KWH_MAX, SECONDS_PER_HOUR
 from gridpact.energy.metering.import_warnings import OTHER
 from gridpact.energy.metering.series import series_problem
 from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.toml_table import Findings, TableReader, refuse_shared
 from gridpact.simulation.scenario import simbench
+from gridpact.simulation.scenario.carbon_policy import REMEDY
 from gridpact.simulation.scenario.connections import DataSources, no_supply, read_bus
 from gridpact.simulation.scenario.generated_homes import Site, generate_homes
 from gridpact.simulation.scenario.home_tables import PEAK_PREMIUM, read_common_home, read_home
@@ -74,7 +76,9 @@ QUOTINGS: dict[str, Quoting | str] = {
 QUOTINGS |= list_plugins("quoting", QUOTINGS)
 SHADING = frozenset({Quoting.SHADED, Quoting.ADAPTIVE})
 """Quoting strategies that use `shade_max_percent`."""
-TECHNOLOGIES = {name: name for name in (*RENEWABLE, OTHER)}
+FUELS = (*FUEL_MG_PER_KWH, OTHER)
+TECHNOLOGIES = {name: name for name in (*RENEWABLE, *FUELS)}
+FACTOR = "generation_mg_per_kwh"
 FORECASTS = {
     "seasonal_naive": Forecasting.SEASONAL_NAIVE,
     "learned": Forecasting.LEARNED,
@@ -330,15 +334,24 @@ def _read_member(
 
 
 def _read_plant(row: TableReader, assets: _Assets) -> Plant:
-    """Read the properties of a member's plant that appear on certificates."""
-    keys = ("technology", "commissioned")
+    """Read the properties of a member's plant that determine its certificates and its carbon."""
+    keys = ("technology", "commissioned", FACTOR)
     if not assets.pv and row.is_valid:
         row.refuse(keys, "the participant has no plant; add pv or export")
         return Plant()
+    technology = row.choice("technology", TECHNOLOGIES) if row.has("technology") else ""
+    factor = row.integer(FACTOR, 0, MG_PER_KWH_MAX, remedy=REMEDY) if row.has(FACTOR) else None
+    if factor is not None and technology not in FUELS and not row.faulty("technology", FACTOR):
+        row.problem(
+            FACTOR,
+            f'{factor} is only for a plant that burns a fuel; set technology to "gas", "oil" or '
+            '"other", or give the factor of all remaining plants in [carbon]',
+        )
     return Plant(
-        row.choice("technology", TECHNOLOGIES) if row.has("technology") else "",
+        technology,
         row.day("commissioned", FIRST_PLANT, LAST_DATE) if row.has("commissioned") else None,
         assets.plant,
+        factor,
     )
 
 

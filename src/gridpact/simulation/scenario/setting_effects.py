@@ -18,7 +18,7 @@ from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.grid_terms import list_controllable_w
 from gridpact.core.model.scenario import CertificatePolicy
 from gridpact.core.registry import MARKETS, Feature
-from gridpact.ledger.rules.voting import BY_SCORE, DELEGATED, FIXED
+from gridpact.ledger.scores.voting import BY_SCORE, DELEGATED, FIXED
 from gridpact.simulation.scenario.grid_terms import has_one_local_grid
 from gridpact.simulation.scenario.implausible_values import IMPLAUSIBLE, list_implausible_values
 from gridpact.simulation.scenario.market_settings import (
@@ -177,6 +177,7 @@ _CONTRACTS, _FORECASTS, _PLANS = map(
 _WEIGH_WEAR = (Planning.OPTIMISED, Planning.LOCAL_MARKET)
 _NO_CERTIFICATES = _when(lambda s: not s.certificates, "the scenario has no [certificates]")
 _NO_NETWORK = _when(lambda s: not s.network, "the scenario has no [network]")
+_NO_CARBON = _when(lambda s: not s.carbon, "the scenario has no [carbon]")
 _USUAL_PREMIUM_EVERY = CertificatePolicy.__dataclass_fields__["premium_every"].default
 
 SETTINGS = (
@@ -248,10 +249,22 @@ SETTINGS = (
     ),
     _Row("carbon", lambda s: s.carbon, (_NO_NETWORK,)),
     _Row(
-        "allowances",
-        lambda s: s.allowances,
-        (_NO_NETWORK, _when(lambda s: not s.carbon, "the scenario has no [carbon]")),
+        "participant.generation_mg_per_kwh",
+        _any_member(lambda member: member.plant.stated_mg_per_kwh is not None),
+        (_NO_CARBON, _NO_NETWORK),
     ),
+    _Row(
+        "participant.technology",
+        lambda s: s.has_fuels,
+        (
+            _when(
+                lambda s: s.mechanism == "microgrid",
+                "the microgrid market lets every plant but a turbine meet green demand",
+            ),
+        ),
+        " names a fuel whose energy is traded as green: ",
+    ),
+    _Row("allowances", lambda s: s.allowances, (_NO_NETWORK, _NO_CARBON)),
     _Row(
         "allowances.allocation",
         lambda s: s.allowances and s.allowances.rate,

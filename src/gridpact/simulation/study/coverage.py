@@ -61,6 +61,9 @@ def list_uncovered(scenario: Scenario) -> list[str]:
     checks = {
         "the deposits and credit limits could exceed 64 bits": funds_micro * 1000 > MONEY_MAX_NANO,
         f"a slot has {gates} gates": gates > 1,
+        "a plant's fuel changes the market-based carbon of each slot": (
+            scenario.has_fuels and scenario.carbon is not None
+        ),
         "a plug-in quotes": any(isinstance(member.agent.quoting, str) for member in members),
     }
     parts = [scenario, scenario.tariff, scenario.metering, scenario.network, scenario.carbon]

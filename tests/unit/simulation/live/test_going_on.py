@@ -30,6 +30,7 @@ from gridpact.core.model import (
     CarbonRules,
     MeteringPolicy,
     Phase,
+    Plant,
     Scenario,
     Settlement,
     SlotCarbon,
@@ -316,6 +317,22 @@ def test_limits_outlast_a_crash_between_two_runs(
         assert market.member(market.members[0]).limits == limits
 
     live(tmp_path / "live", two_days(tmp_path), look)
+
+
+def test_a_market_with_a_fuel_resumes_only_with_the_same_factor(tmp_path: Path) -> None:
+    feeder = with_feeder(two_days(tmp_path), tmp_path, ampere=200)
+
+    def burn(technology: str) -> Scenario:
+        *others, last = feeder.members
+        members = (*others, replace(last, plant=Plant(technology)))
+        return replace(feeder, members=members, carbon=CarbonPolicy(CarbonRules(0, 0), 400_000))
+
+    expected = run(burn("gas"), tmp_path / "batch").result.ledger.market_state_root
+    live(tmp_path / "live", burn("gas"), until_stopped)
+    with pytest.raises(InputError, match="holds the ledger of another market"):
+        live(tmp_path / "live", burn("oil"), until_stopped)
+    live(tmp_path / "live", burn("gas"), until_over)
+    assert root_after(tmp_path / "live") == expected
 
 
 def test_folder_of_another_market_is_rejected_until_put_aside(tmp_path: Path) -> None:

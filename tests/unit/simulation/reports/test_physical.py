@@ -305,7 +305,7 @@ def test_bills_show_lost_deposits_only_where_one_was_lost(
 def test_spilled_pv_and_storage_are_reported(full_run: RunResult, trading_run: RunResult) -> None:
     text = words(parse_report(full_run), "energy")
     assert "Batteries absorbed 0.200 kWh more than they released." in text
-    assert "0.040 kWh of PV generation were curtailed" in text
+    assert "0.040 kWh of generation were curtailed" in text
     assert "Batteries" not in words(parse_report(trading_run), "energy")
 
 

@@ -112,6 +112,7 @@ def test_every_row_of_the_table_has_a_test() -> None:
     elsewhere = {"market.participation_permille", "market.mechanism", "carbon", "allowances"}
     elsewhere |= {"grid_charges", "grid_charges.distance_per_ohm", "grid_charges.regional"}
     elsewhere |= {"import_limit", "weather", "participant.from"}
+    elsewhere |= {"participant.generation_mg_per_kwh", "participant.technology"}
     assert {row.key for row in SETTINGS} - elsewhere <= FIRST_PROBES.keys()
 
 

@@ -137,7 +137,7 @@ def _load_scenario(source: str | None) -> Scenario | None:
     """Load the scenario that the communities will trade.
 
     Raises:
-        InputError: it is invalid or lacks the data for tracing, or scipy is missing.
+        InputError: it is invalid, lacks the data for tracing or has a fuel, or scipy is missing.
     """
     from gridpact.simulation.scenario import builtin_scenario, load_scenario
 
@@ -148,6 +148,12 @@ def _load_scenario(source: str | None) -> Scenario | None:
     problems = []
     if missing := [name for name, table in tables.items() if table is None]:
         text = f"{source} lacks the tables for carbon tracing; add {' and '.join(missing)}"
+        problems.append(Problem("--trade", text))
+    if scenario.has_fuels:
+        text = (
+            f"{source} has a plant with a fuel, but tracing across chains gives all plants one "
+            "factor; remove the fuel, or run the scenario on one chain with `gridpact run`"
+        )
         problems.append(Problem("--trade", text))
     if find_spec("scipy") is None:
         problems.append(Problem("--trade", f"tracing carbon needs scipy; {install('outsourcing')}"))

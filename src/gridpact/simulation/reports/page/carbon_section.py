@@ -41,7 +41,7 @@ MEMBERS_SHOWN = 20
 PHYSICAL = (
     "Location-based emissions follow the power flow: the power that leaves a bus has the same "
     "mix of sources as the power that enters it, and each household counts as a bus. Households "
-    "near a PV plant therefore use its energy, regardless of who bought it."
+    "near a plant therefore use its energy, regardless of who bought it."
 )
 CONTRACTUAL = (
     "Market-based emissions follow the contracts: energy bought from members has the emission "

@@ -95,7 +95,7 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
         words += f" Batteries {more} {energy_text(abs(totals.stored_wh))} more than they {less}."
     if totals.spilled_wh:
         words += (
-            f" {energy_text(totals.spilled_wh)} of PV generation were curtailed because of line "
+            f" {energy_text(totals.spilled_wh)} of generation were curtailed because of line "
             "capacity or export limits."
         )
     return build_plot_section("energy", "Energy", words, figure, result.scenario.name)

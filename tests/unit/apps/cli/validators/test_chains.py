@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from tests.unit.apps.cli.small_run import call, write_scenario
 
 from gridpact.apps.cli.validators.chains import chains_of
 from gridpact.core.errors import InputError
+from gridpact.core.model import Plant
 from gridpact.core.output_files import FILE_LIST
 from gridpact.simulation.scenario import builtin_scenario
 
@@ -19,12 +21,12 @@ def test_networks_are_made_once_and_replaced_only_by_sound_ones(tmp_path: Path) 
     assert list(made.networks) == ["master", "community-1", "community-2"]
     assert {network.engine for network in made.slaves.values()} == {"improved-pbft"}
     names = [home.name for home in out.rglob("genesis.json")]
-    for chains, replace, reason in (
+    for chains, replaces, reason in (
         (3, False, "is 2; omit --chains"),
         (99, True, r"99 is not in 1\.\.16"),
     ):
         with pytest.raises(InputError, match=reason):
-            chains_of(out, "", 1, chains, replace=replace)
+            chains_of(out, "", 1, chains, replace=replaces)
     assert [home.name for home in out.rglob("genesis.json")] == names
     assert len(chains_of(out, "", 1, 0, replace=False).slaves) == 2
     (out / "notes.txt").touch()
@@ -68,6 +70,19 @@ def test_trading_needs_new_chains_and_a_scenario_that_can_be_traced(tmp_path: Pa
         assert reason in " ".join(done.err.split())
     assert sorted(out.rglob("*")) == names
     assert not (tmp_path / "other").exists()
+
+
+def test_chains_reject_a_scenario_with_a_fuel(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    village = builtin_scenario()
+    first, *others = village.members
+    burning = replace(village, members=(replace(first, plant=Plant("gas")), *others))
+    monkeypatch.setattr("gridpact.simulation.scenario.builtin_scenario", lambda: burning)
+    done = call("devnet", "--chains", 2, "--out", tmp_path / "net", "--trade", "built-in")
+    assert done.code == 2
+    assert "fuel" in done.err
+    assert not (tmp_path / "net").exists()
 
 
 def test_all_that_tracing_lacks_is_said_at_once(
