@@ -7,6 +7,7 @@ import - werk - anger - kirchweg - wind
 from __future__ import annotations
 
 import csv
+from datetime import UTC, datetime, timedelta
 
 FEEDS = {
     "anger": "werk",
@@ -45,7 +46,7 @@ def write_table(path, header, rows, delimiter=","):
 
 
 def format_start(slot):
-    return f"2024-06-03T{10 + slot // 4}:{slot % 4 * 15:02d}Z"
+    return f"{datetime(2024, 6, 3, 10, tzinfo=UTC) + timedelta(minutes=15 * slot):%Y-%m-%dT%H:%MZ}"
 
 
 def write_meters(folder, rows, names=METERS):

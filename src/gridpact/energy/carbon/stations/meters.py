@@ -128,7 +128,8 @@ def _sum_directions(data: MeterData) -> dict[str, FloatArray]:
     for series in data.series:
         if series.role in _SIGNS:
             power = _SIGNS[series.role] * series.energy_wh * (SECONDS_PER_HOUR / data.slot_length_s)
-            power[series.flags == Flag.MISSING] = np.nan
+            # The reader copies a gap from an earlier day, whose wind and sun were different.
+            power[series.flags >= Flag.FILLED] = np.nan
             powers[series.meter] = powers.get(series.meter, 0.0) + power
     return powers
 

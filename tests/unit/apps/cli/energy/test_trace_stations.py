@@ -96,6 +96,17 @@ def test_the_terminal_names_each_gap_and_the_page_lists_each_station(folder):
     assert page.count('<td class="curve"><svg') == 3
 
 
+def test_a_gap_is_not_copied_from_an_earlier_day(folder):
+    rows = [GOOD[slot % 4] for slot in range(9 * 96)]
+    rows[-30] = (None, *rows[-30][1:])
+    rows[-20] = (*rows[-20][:3], None, rows[-20][4])
+    write_meters(folder, rows)
+    report = trace(folder, *CONSTANT)
+    assert list_causes(report) == {("no_reading", "upstream"): 1}
+    assert [(gap["station"], gap["slots"]) for gap in report["estimated"]] == [("schule", 1)]
+    assert read_values(folder)[-30] is None
+
+
 def test_losses_are_not_given_to_the_stations(folder):
     # 100 km of line lose 20 kW of 900, so anger draws 580 kW where 600 would be right without.
     write_grid(folder, {"anger": "werk", "schule": "anger"}, length_km=100)
