@@ -6,8 +6,9 @@ from tests.support.ledger_harness import AUDITOR, DAY, LENGTH_S, MARKET, OPERATO
 from tests.support.lifecycle_cases import pass_barrier
 
 from gridpact.ledger.carbon.days import CarbonDay
-from gridpact.ledger.carbon.fuels import Fuel, FuelHistory, SetFuel
+from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.carbon.intensities import Intensities, SetIntensities
+from gridpact.ledger.rules.fuel_history import Fuel, FuelHistory
 from gridpact.ledger.rules.kinds import Kind
 
 GAS = Fuel(DAY, "gas", 490_000)

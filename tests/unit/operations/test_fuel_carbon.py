@@ -15,11 +15,12 @@ from gridpact.core.model import CarbonStatement, Phase, SlotCarbon, Verdict
 from gridpact.core.model.certificates import DailyUse, ZoneDay
 from gridpact.ledger.allowances.counts import Counter
 from gridpact.ledger.carbon.days import CarbonDay, carbon_day_key
-from gridpact.ledger.carbon.fuels import Fuel, SetFuel
+from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.carbon.intensities import Intensities, SetIntensities
 from gridpact.ledger.certificates.keys import use_key, zone_day_key
 from gridpact.ledger.days.types import BillDay
 from gridpact.ledger.policy.allowances import AllowanceTerms
+from gridpact.ledger.rules.fuel_history import Fuel
 from gridpact.ledger.rules.keys import carbon_key, slot_carbon_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.signer.keyfile import unlock

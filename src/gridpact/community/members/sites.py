@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.community.members.rows import Row
-    from gridpact.ledger.carbon.fuels import Fuel
     from gridpact.ledger.rules.device_limits import Rating
+    from gridpact.ledger.rules.fuel_history import Fuel
 
 DEFAULT_TECHNOLOGY = "pv-rooftop"
 FUELS = (*FUEL_MG_PER_KWH, "other")

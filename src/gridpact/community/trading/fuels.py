@@ -14,8 +14,9 @@ from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.model.certificates import MeasuredDay
 from gridpact.core.text.translation import Energy, Message, join_messages
 from gridpact.ledger.carbon.closed_days import find_last_closed_day
-from gridpact.ledger.carbon.fuels import FUELS_SINCE, Fuel, SetFuel, list_fuels
+from gridpact.ledger.carbon.fuels import FUELS_SINCE, SetFuel
 from gridpact.ledger.certificates.keys import measured_key
+from gridpact.ledger.rules.fuel_history import Fuel, list_fuels
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
 

@@ -51,6 +51,7 @@ from gridpact.ledger.rules import (
     upgrades,
 )
 from gridpact.ledger.rules.calendar import Calendar
+from gridpact.ledger.rules.fuel_history import FUEL_LEAF
 from gridpact.ledger.rules.fulfilment import FULFILMENT_LEAF
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules
@@ -271,7 +272,7 @@ REGISTER_LEAVES = (
     meters.LEAVES,
     (device_limits.UNIT_LIMITS_LEAF, device_limits.RATING_LEAF),
     (tracing_accuracy.ACCURACY_LEAF,),
-    (fuels.FUEL_LEAF, intensities.INTENSITIES_LEAF, CARBON_DAY_LEAF),
+    (FUEL_LEAF, intensities.INTENSITIES_LEAF, CARBON_DAY_LEAF),
     money.LEAVES,
     paths.LEAVES,
     (standing_instructions.INSTRUCTIONS_LEAF,),

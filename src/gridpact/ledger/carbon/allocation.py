@@ -29,10 +29,11 @@ from gridpact.core.model import (
     Verdict,
 )
 from gridpact.ledger.carbon.factors import get_generation_mg_per_kwh, list_import_mg_per_kwh
-from gridpact.ledger.carbon.fuels import FUEL_LEAF, FUELS_SINCE
+from gridpact.ledger.carbon.fuels import FUELS_SINCE
 from gridpact.ledger.carbon.intensities import get_intensities
 from gridpact.ledger.carbon.slot_factors import SlotFactors, compute_slot_factors, record_factors
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.fuel_history import FUEL_LEAF
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import (

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from gridpact.ledger.carbon.fuels import get_fuel
 from gridpact.ledger.carbon.intensities import get_intensities
+from gridpact.ledger.rules.fuel_history import get_fuel
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.terms import StateReader, get_terms_on
 

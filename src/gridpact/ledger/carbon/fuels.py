@@ -6,12 +6,12 @@ from gridpact.core.codec import Name, Natural, Wire
 from gridpact.core.model import Verdict
 from gridpact.ledger.carbon.closed_days import is_day_closed
 from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.rules.fuel_history import FUEL_LEAF as FUEL_LEAF  # noqa: PLC0414
-from gridpact.ledger.rules.fuel_history import Fuel as Fuel  # noqa: PLC0414
-from gridpact.ledger.rules.fuel_history import FuelHistory as FuelHistory  # noqa: PLC0414
-from gridpact.ledger.rules.fuel_history import fuel_key as fuel_key  # noqa: PLC0414
-from gridpact.ledger.rules.fuel_history import get_fuel as get_fuel  # noqa: PLC0414
-from gridpact.ledger.rules.fuel_history import list_fuels as list_fuels  # noqa: PLC0414
+from gridpact.ledger.rules.fuel_history import (
+    Fuel,
+    FuelHistory,
+    fuel_key,
+    list_fuels,
+)
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.terms import is_date
 

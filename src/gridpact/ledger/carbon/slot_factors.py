@@ -8,9 +8,9 @@ from typing import NamedTuple
 from gridpact.core.model import CarbonRules, SlotCarbon, SlotReadings
 from gridpact.ledger.carbon.days import CarbonDay, carbon_day_key, get_carbon_day
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
-from gridpact.ledger.carbon.fuels import get_fuel
 from gridpact.ledger.carbon.intensities import get_intensities
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.fuel_history import get_fuel
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.settlement import choose_readings, registers_of

@@ -22,7 +22,6 @@ from gridpact.core.model.certificates import (
     UseLine,
 )
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.carbon.fuels import get_fuel
 from gridpact.ledger.certificates.devices import devices_of, is_certifiable
 from gridpact.ledger.certificates.export_limits import deduct_excess, has_export_limits
 from gridpact.ledger.certificates.issuance import put_register
@@ -53,6 +52,7 @@ from gridpact.ledger.certificates.zones import (
     zones_of,
 )
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.fuel_history import get_fuel
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules, rules_version
 from gridpact.ledger.rules.keys import CLOCK, slot_key

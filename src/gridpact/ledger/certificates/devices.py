@@ -9,7 +9,6 @@ from msgspec.structs import replace
 from gridpact.core.model import Metering, Verdict
 from gridpact.core.model.certificates import Device, DeviceTerms, ListedDevice, PowerLimits, Scheme
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide
-from gridpact.ledger.carbon.fuels import get_fuel
 from gridpact.ledger.certificates.keys import device_key, listed_key
 from gridpact.ledger.certificates.transactions import (
     DevicePayload,
@@ -20,6 +19,7 @@ from gridpact.ledger.certificates.transactions import (
 from gridpact.ledger.certificates.zones import may_issue, require_zone, zone_of
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.device_limits import limit_active_w
+from gridpact.ledger.rules.fuel_history import get_fuel
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import metering_key, power_key
 from gridpact.ledger.rules.terms import StateReader

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from gridpact.core.model import Verdict
-from gridpact.ledger.carbon.fuels import Fuel, SetFuel, apply_fuel, list_fuels
+from gridpact.ledger.carbon.fuels import SetFuel, apply_fuel
 from gridpact.ledger.oversight.notices import NoticeBoard, has_oversight
 from gridpact.ledger.oversight.types import NoticeKind
+from gridpact.ledger.rules.fuel_history import Fuel, list_fuels
 from gridpact.ledger.rules.interfaces import DeferredContext
 
 

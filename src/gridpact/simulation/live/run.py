@@ -19,8 +19,8 @@ from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.log import get_logger
 from gridpact.core.model import Phase, Profiles, Scenario, SlotState
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.carbon.fuels import FUEL_LEAF, Fuel, list_fuels
 from gridpact.ledger.kernel import owner_of
+from gridpact.ledger.rules.fuel_history import FUEL_LEAF, Fuel, list_fuels
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.node import LedgerStore, SimulatedKeys, Wallet
 from gridpact.node.health.stored_state import StoredState

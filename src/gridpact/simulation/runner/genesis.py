@@ -26,7 +26,8 @@ from gridpact.core.model import (
 from gridpact.core.model.preferences import NO_PREFERENCE
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION
-from gridpact.ledger.carbon.fuels import FUELS_SINCE, Fuel, SetFuel
+from gridpact.ledger.carbon.fuels import FUELS_SINCE, SetFuel
+from gridpact.ledger.rules.fuel_history import Fuel
 from gridpact.ledger.rules.genesis import (
     DEFAULT_LIMITS,
     PAPER_SCORING,

@@ -15,8 +15,8 @@ from gridpact.community.views.questions import list_plain_questions
 from gridpact.core.errors import InputError
 from gridpact.core.model.certificates import MeasuredDay
 from gridpact.core.text.translation import Translator
-from gridpact.ledger.carbon.fuels import Fuel, list_fuels
 from gridpact.ledger.certificates.keys import measured_key
+from gridpact.ledger.rules.fuel_history import Fuel, list_fuels
 
 
 def table(columns, cells):

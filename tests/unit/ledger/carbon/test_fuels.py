@@ -13,11 +13,12 @@ from gridpact.core.model import AccountMode, CarbonRules, Verdict
 from gridpact.core.model.preferences import NO_PREFERENCE
 from gridpact.ledger.app.transaction_types import LEAVES, rules_of
 from gridpact.ledger.carbon.days import CarbonDay, carbon_day_key
-from gridpact.ledger.carbon.fuels import Fuel, SetFuel, fuel_key, get_fuel, list_fuels
+from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.carbon.intensities import SetIntensities, intensities_key
 from gridpact.ledger.certificates.imports import Periods, official_energy
 from gridpact.ledger.certificates.keys import zone_day_key
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.fuel_history import Fuel, fuel_key, get_fuel, list_fuels
 from gridpact.ledger.rules.preferences import StatePreference, standings
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.ledger.succession.carry_over import select_entries

@@ -23,7 +23,7 @@ from tests.support.timetables import TERMS
 
 from gridpact.core.model import Bill, Role, Verdict
 from gridpact.ledger.accounts import money
-from gridpact.ledger.carbon.fuels import Fuel, SetFuel
+from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
 from gridpact.ledger.days.types import (
     Charge,
@@ -48,6 +48,7 @@ from gridpact.ledger.oversight.types import NoticeKind, new_points_key, notices_
 from gridpact.ledger.policy.office import DeclareFees, FeeBasis, FeeRate, FeeTable, MemberFee
 from gridpact.ledger.policy.oversight import DeclareVat
 from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.fuel_history import Fuel
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 

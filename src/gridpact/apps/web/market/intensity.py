@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from gridpact.apps.web.market.privacy import has_anonymous_fuels
 from gridpact.community.billing.carbon_sources import GridSources
 from gridpact.community.views.energy.types import Slot
-from gridpact.ledger.carbon.fuels import get_fuel
 from gridpact.ledger.carbon.intensities import Intensities
+from gridpact.ledger.rules.fuel_history import get_fuel
 from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.settlement.carbon import Supply, compute_mean_mg_per_kwh
 

@@ -20,7 +20,7 @@ from gridpact.community.views.summary.types import Saving
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
-from gridpact.ledger.carbon.fuels import fuel_key, get_fuel
+from gridpact.ledger.rules.fuel_history import fuel_key, get_fuel
 from gridpact.operations.view import LedgerView
 
 LIVE_SLOTS = 2

@@ -18,9 +18,10 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
 from gridpact.core.units import W_PER_KW
-from gridpact.ledger.carbon.fuels import Fuel, SetFuel, fuel_key
+from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
 from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.fuel_history import Fuel, fuel_key
 
 _BANK_KEYS = {"iban", "bic", "holder", "signed", "mandate", "last_used", "vat"}
 

@@ -47,11 +47,12 @@ from gridpact.community.trading.agents import read_instructions, send_instructio
 from gridpact.community.trading.connections import write_buses
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
-from gridpact.ledger.carbon.fuels import Fuel, SetFuel
+from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.certificates.keys import listed_key, zone_key
 from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
 from gridpact.ledger.days.types import SetMembership, SettleDay
 from gridpact.ledger.rules.device_limits import Rating, SetRating, SetUnitLimits, UnitLimits
+from gridpact.ledger.rules.fuel_history import Fuel
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import RegisterMeter, RegisterParticipant
 from gridpact.operations.carbon import read_buses
