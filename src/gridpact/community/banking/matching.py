@@ -141,6 +141,11 @@ def _split_files(rows: Iterable[BankRow]) -> Iterator[list[BankRow]]:
         yield file
 
 
+def _is_credit(document: Document) -> bool:
+    """Return whether the community owes a document's amount."""
+    return (document.kind == "invoice") == (document.owed_cents + document.withheld_cents < 0)
+
+
 def booking_order(row: BankRow) -> tuple[int, int]:
     """Return a sort key that puts a returned direct debit after its collection."""
     return row.day.toordinal(), -row.cents
@@ -184,12 +189,9 @@ class Matcher:
                 amounts[part.reference].append(part.cents)
         self._booked: dict[str, list[int]] = defaultdict(list)
         self._rows: dict[str, list[tuple[BankRow, int]]] = defaultdict(list)
-        self._credits = {
-            document.reference
-            for document in documents
-            if not document.cancels
-            and (document.kind == "invoice") == (document.owed_cents + document.withheld_cents < 0)
-        } | {
+        originals = [document for document in documents if not document.cancels]
+        self._debts = {document.reference for document in originals if not _is_credit(document)}
+        self._credits = {document.reference for document in originals if _is_credit(document)} | {
             reference
             for reference, item in self.items.items()
             if item.is_sales_account or (item.balance_type and item.owed_cents < 0)
@@ -242,6 +244,9 @@ class Matcher:
         item, booked = self.items[reference], self._booked[reference]
         if reference not in self._credits or row.reason or cents <= max(item.open_cents, 0):
             return False
+        if reference in self._debts:
+            # With one reference for all of a member's documents, it may pay an invoice again.
+            return cents == -item.open_cents and -cents not in booked
         # Tables have no reason codes, so a return shows only in its amount.
         return not (-cents in booked and sum(booked) <= -cents)
 
