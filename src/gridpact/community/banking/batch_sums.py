@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
+from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.attempts import trace_attempts
@@ -73,7 +74,7 @@ class BatchSums:
         is_sum = bool(named) or (len(wanted) > 1 and self._scanner.is_anonymous(row))
         for batch in self.suggest(row):
             is_meant = wanted == {item.reference for item in batch.items}
-            if is_meant and batch in totals and (is_sum or not batch.is_withdrawn):
+            if is_meant and batch in totals and (is_sum or self._may_execute(row, batch)):
                 return _pay_total(row, batch)
         withdrawn = [batch for batch in self._scanner.sums if batch.is_withdrawn]
         for batch in (named or withdrawn) if is_sum else ():
@@ -103,6 +104,14 @@ class BatchSums:
             if self._is_open(batch):
                 missing += [item for item in items if item.cents == short_cents]
         return missing[0] if len(missing) == 1 else None
+
+    def _may_execute(self, row: BankRow, batch: Batch) -> bool:
+        """Return whether a row without a batch's id can be its booking, and not a transfer."""
+        if batch.is_withdrawn or (row.is_transfer and row.cents > 0):
+            return False
+        # A bank may book a sum early, but not before the file exists.
+        is_sum = self._scanner.is_anonymous(row)
+        return row.day >= ((batch.created or date.min) if is_sum else batch.day)
 
     def _list_named(self, row: BankRow) -> list[Batch]:
         named = self._scanner.scan(row).batches

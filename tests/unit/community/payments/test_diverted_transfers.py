@@ -1,6 +1,6 @@
 """Incoming money that a decision keeps from its payer's invoice, or that names a credit note."""
 
-from datetime import date
+from datetime import UTC, date, datetime
 
 import pytest
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, Run, edit_members
@@ -21,8 +21,10 @@ from gridpact.community.findings import Level
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.office import KEY, Office
 from gridpact.community.payments.balances import entries_of
+from gridpact.community.payments.batches import prepare, require_withdrawable
 from gridpact.community.payments.diverted_transfers import list_doubtful_transfers
 from gridpact.community.views.books.entries import Category
+from gridpact.community.views.payments.bank_files import check_files
 from gridpact.node.signer.keyfile import unlock
 
 TODAY = date(2026, 8, 3)
@@ -188,3 +190,14 @@ def test_only_a_return_is_booked_on_a_credit_note(unpaid, tmp_path, amounts, boo
     report = BookPayments([write_table(tmp_path, *rows)]).plan(unpaid, TODAY).preview.preview()
     assert [entry.row.cents for _, entry in report.changes] == booked
     assert [bool(item.note) for item in report.unmatched] == [True] * (len(amounts) - len(booked))
+
+
+@pytest.mark.parametrize("payer", [f"A. M.;{ADA_IBAN}", "A. M.;"])
+def test_an_earlier_transfer_is_not_taken_for_the_only_debit_of_a_file(june, tmp_path, payer):
+    edit_members(june, ("M-3;11.01.2026", ";"))
+    decide(june, write_table(tmp_path, f"0,96;Strom;{payer}"), ignored=["E1"])
+    prepare(june, datetime(2026, 8, 3, 9, tzinfo=UTC))
+    decide(june, paid={"E1": ADAS})
+    ((file, findings),) = check_files(june).items()
+    assert [finding.code for finding in findings] == ["payment_settled"]
+    assert [len(batch.items) for batch in require_withdrawable(june, file)] == [1]
