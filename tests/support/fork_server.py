@@ -13,6 +13,7 @@ import runpy
 import signal
 import socket
 import sys
+import tempfile
 import threading
 from functools import partial
 from importlib import import_module
@@ -114,6 +115,7 @@ def _run(request: Request) -> None:
     os.chdir(request.folder)
     os.environ.clear()
     os.environ.update(request.environment)
+    tempfile.tempdir = None  # The server has chosen one for its own environment.
     inherit_clock()
     if request.arguments[0] == "-m":
         sys.argv, sys.path[0] = request.arguments[1:], request.folder
