@@ -127,11 +127,11 @@ def _describe_periods(snapshot: Snapshot) -> Iterator[str]:
     """Name the next step of each period that is on the office's to-do list."""
     from gridpact.community.actions.billing.issuance.readiness import check_periods
     from gridpact.community.office import command_line
-    from gridpact.community.views.billing.periods import State, iterate_periods, select_pending
+    from gridpact.community.views.billing.periods import State, list_pending
 
     office = snapshot.office
     today = clock.today(office)
-    pending = select_pending(office, iterate_periods(snapshot, today) if snapshot.members else ())
+    pending = list_pending(snapshot, today) if snapshot.members else []
     stops = check_periods(snapshot, pending, today)
     for period in pending:
         name = period.name

@@ -21,13 +21,14 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.member_types import Person
 from gridpact.community.members.contract_parties import restrict_to_contracts
 from gridpact.community.modes.lookup import get_mode
-from gridpact.community.office import Office
+from gridpact.community.office import MARKET, Office
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.trading.unconfirmed_days import list_unconfirmed_days
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import DayRange, Message, join_messages
 from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.rules.archived_days import is_day_archived
 
 _NAMED_MAX = 3
 """The number of cancelled documents that a period's step names."""
@@ -139,6 +140,19 @@ def read_period(snapshot: Snapshot, name: str, today: date) -> BillingPeriod:
 def iterate_periods(snapshot: Snapshot, today: date) -> Iterator[BillingPeriod]:
     """Yield the periods from the first one with readings to today's, the latest first."""
     return (read_period(snapshot, name, today) for name in list_period_names(snapshot, today))
+
+
+def list_pending(snapshot: Snapshot, today: date) -> list[BillingPeriod]:
+    """Return the result of `select_pending`, without reading the documents of archived periods."""
+    office, closed = snapshot.office, snapshot.closed_bills
+
+    def is_finished(name: str) -> bool:
+        last_day = office.settings.days_of(name)[1].isoformat()
+        is_archived = name in closed and is_day_archived(office.view, MARKET, last_day)
+        return is_archived and not list_unreplaced(closed, name)
+
+    names = (name for name in list_period_names(snapshot, today) if not is_finished(name))
+    return select_pending(office, (read_period(snapshot, name, today) for name in names))
 
 
 def select_pending(office: Office, periods: Iterable[BillingPeriod]) -> list[BillingPeriod]:
