@@ -210,7 +210,11 @@ def undo_booking(office: KeyboardUser) -> None:
     office.press("Undo", "Choose invoices", donation)
     assert "Owes €43.40" in office.read_row("2026-0001")
     office.type({"Category": "Donations"})
-    office.press("Book as other income", "Bank entries are booked")
+    # The entry names Ada's invoice, which is open again.
+    office.press("Book as other income", "Continue anyway")
+    office.press("Continue anyway", "Bank entries are booked")
+    office.navigate("Overview", "A member may have paid already")
+    office.press("Leave it as it is", "Answered")
 
 
 def send_reminder(office: KeyboardUser, mail: MailServer) -> None:
