@@ -62,7 +62,7 @@ def get_intensities(state: StateReader, market: str, day: str) -> Intensities | 
 def set_intensities(call: Call, body: SetIntensities, _: None) -> Verdict:
     """Submit the intensities of a day's imports.
 
-    Rejections: UNKNOWN_MARKET, RANGE_WRONG if the values cannot be those of the day,
+    Rejections: UNKNOWN_MARKET, RANGE_WRONG if the values do not fit the day,
     CARBON_UNRULED.
     """
     market, series = call.rules.markets.get(body.market), body.intensities
