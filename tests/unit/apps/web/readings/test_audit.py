@@ -3,6 +3,8 @@
 import shutil
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from tempfile import mkdtemp
 
 import pytest
 from lxml import html
@@ -86,7 +88,7 @@ def test_an_auditor_finds_an_invented_producer_on_a_locked_server(billed, tmp_pa
         assert f'action="{COMPARISON}"' in client.get(COMPARISON).text
         files = [path for path in billed.folder.iterdir() if path.is_file()]
         before = [path.read_bytes() for path in files], Office.open(billed.folder).entries.block
-        monkeypatch.setattr(uploads, "mkdtemp", lambda **_: str(kept))
+        monkeypatch.setattr(uploads, "make_scratch_folder", lambda _: Path(mkdtemp(dir=kept)))
         (kept := tmp_path / "uploads").mkdir()
         page = send_files(client, COMPARISON, genuine)
         assert not list(tmp_path.glob("uploads/*/*"))
