@@ -93,10 +93,13 @@ def revise_terms(
 
 def _require_rules(view: LedgerView, version: int, term: str) -> None:
     """Raise InputError if a partner's software may not understand a term."""
-    has_partners = len(get_seats(view.genesis, view).active) > 1
-    if has_partners and rules_version(rules_of(view.genesis), view) < version:
+    if _has_partners(view) and rules_version(rules_of(view.genesis), view) < version:
         text = f"needs version {version} of the rules; propose to upgrade them first"
         raise InputError([Problem(term, text)])
+
+
+def _has_partners(view: LedgerView) -> bool:
+    return len(get_seats(view.genesis, view).active) > 1
 
 
 def _get_history(view: LedgerView, market: Market) -> TermsHistory:
