@@ -167,10 +167,10 @@ def test_a_german_export_in_mw_passes_a_change_of_the_clocks(folder, layout, day
     report = trace(folder, *CONSTANT)
     expected = {start.isoformat(): ANGER[i % 3] for i, start in enumerate(starts)}
     expected |= {starts[slot].isoformat(): None for slot in (30, 31, 33, 50)}
-    found = read_station(folder, "anger")
-    assert found.pop(starts[32].isoformat()) is not None
+    published = read_station(folder, "anger")
+    assert published.pop(starts[32].isoformat()) is not None
     del expected[starts[32].isoformat()]
-    assert found == expected
+    assert published == expected
     assert [gap["station"] for gap in report["estimated"]] == [names[3]]
 
 
