@@ -47,6 +47,7 @@ MEMBER_DAYS = frozenset(
         "fulfilment",
         "goods-day",
         "paired-day",
+        "own-price-day",
         "plant-day",
         "certificate-trades",
     )

@@ -7,6 +7,7 @@ from gridpact.ledger.accounts import member_keys
 from gridpact.ledger.billing import day_bills, ending, invoices
 from gridpact.ledger.days import memberships
 from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
+from gridpact.ledger.days.own_tariffs import ALLOCATED_LEAF
 from gridpact.ledger.days.pairs import PAIRED_DAY, PairedDay
 from gridpact.ledger.days.trading import DayPrices, TradedDay
 from gridpact.ledger.days.types import (
@@ -75,6 +76,7 @@ DAY_LEAVES = (
     Leaf(PAIRED_DAY, PairedDay, Privacy.OWNED, of_slot, keeps_open=PairedDay.is_needed),
     Leaf(GOODS_DAY, GoodsDay, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("day-prices", DayPrices, Privacy.PUBLIC),
+    ALLOCATED_LEAF,
     Leaf("issued", Issued, Privacy.OWNED, of_kind),
     Leaf("documents", DocumentCount, Privacy.PUBLIC),
 )

@@ -42,6 +42,7 @@ from gridpact.ledger.rules import (
     cancellation,
     device_limits,
     meters,
+    own_prices,
     paths,
     preferences,
     readings,
@@ -187,6 +188,9 @@ CORE_KINDS: dict[int, KindRule] = {
     Kind.STANDING_INSTRUCTIONS: KindRule(
         Role.MEMBER, standing_instructions.set_instructions, since=6
     ),
+    Kind.OWN_PRICES: KindRule(
+        Role.MEMBER, own_prices.set_own_prices, since=own_prices.OWN_PRICES_SINCE
+    ),
     Kind.CANCEL: KindRule(Role.MEMBER, cancellation.cancel_order),
     Kind.PHASE: KindRule(Role.OPERATOR | Role.VALIDATOR, phases.move_phase),
     Kind.BARRIER: KindRule(Role.OPERATOR, phases.pass_barrier, since=5),
@@ -276,6 +280,7 @@ REGISTER_LEAVES = (
     money.LEAVES,
     paths.LEAVES,
     (standing_instructions.INSTRUCTIONS_LEAF,),
+    (own_prices.OWN_PRICES_LEAF, own_prices.OWN_PRICE_DAY_LEAF),
     CERTIFICATE_LEAVES,
     ALLOWANCE_LEAVES,
     BOOK_LEAVES,

@@ -10,11 +10,13 @@ from gridpact.ledger.certificates.keys import PLANT_DAY, SLOT_TRADES
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.days.goods import GOODS_DAY
 from gridpact.ledger.days.memberships import keeps_days
+from gridpact.ledger.days.own_tariffs import allocated_key
 from gridpact.ledger.days.pairs import PAIRED_DAY
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import CommunityDay, EndDay, day_key
 from gridpact.ledger.grid.handlers import delete_grid_day
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, rules_version
+from gridpact.ledger.rules.own_prices import OWN_PRICE_DAY_LEAF
 from gridpact.ledger.rules.terms import get_terms_on
 
 HISTORY_SINCE = 8
@@ -61,10 +63,12 @@ def apply_end(claimed: DeferredContext, body: EndDay, _: None) -> Verdict:
         GOODS_DAY,
         SLOT_TRADES,
         PLANT_DAY,
+        OWN_PRICE_DAY_LEAF.name,
     ):
         for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
             draft.delete(state_key)
     draft.put_or_delete(day_prices_key(body.market, body.day), None)
+    draft.put_or_delete(allocated_key(body.market, body.day), None)
     if day is not None:
         draft.put(key, msgspec.structs.replace(day, ended=1))
     return Verdict.ACCEPTED

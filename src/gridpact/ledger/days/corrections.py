@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping
+from types import MappingProxyType
 from typing import NamedTuple
+
+from msgspec.structs import replace
 
 from gridpact.core.model import FeePayer, SlotState, SlotTariff
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.intervals import DayReadings
+from gridpact.ledger.days.own_tariffs import read_latest_tariffs, read_settled_tariffs
 from gridpact.ledger.days.pair_corrections import correct_trades
 from gridpact.ledger.days.pairs import PAIRED_DAY, PairedDay, PairedSlot
 from gridpact.ledger.days.records import read_by_member
@@ -19,7 +23,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Sale
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.ledger.settlement.remainder import match_pro_rata, price_remainder
+from gridpact.ledger.settlement.remainder import match_at_price, match_pro_rata, price_remainder
 
 
 class Exchange(NamedTuple):
@@ -74,8 +78,12 @@ def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
         records = {owner: by_start.get(owner, {}).get(start_s, absent) for owner in owners}
         settled = {owner: record.energy for owner, record in records.items()}
         latest = {owner: day.correct(owner, seconds, own) for owner, own in settled.items()}
-        before = divide_slot(records, settled, frozen, tariff, payer)
-        kept, is_unchanged = records, latest == settled
+        settled_tariffs = read_settled_tariffs(draft, market.market, start_s, tariff)
+        latest_tariffs = read_latest_tariffs(draft, market.market, start_s, tariff, day)
+        priced = _restore_priced_energy(frozen, records) if settled_tariffs else frozen
+        before = divide_slot(records, settled, priced, tariff, payer, settled_tariffs)
+        kept = records
+        is_unchanged = latest == settled and latest_tariffs == settled_tariffs
         if start_s in pairs:
             # These trades fit the latest energy, so `divide_slot` reduces none of them further.
             kept, divided.contracts[start_s] = correct_trades(
@@ -83,11 +91,20 @@ def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
             )
             # A microgrid's idle bidder has a share of the gain, which no reading takes back.
             is_unchanged &= non_members.isdisjoint(pairs[start_s]) or kept == records
-        after = before if is_unchanged else divide_slot(kept, latest, frozen, tariff, payer)
+        after = before
+        if not is_unchanged:
+            after = divide_slot(kept, latest, priced, tariff, payer, latest_tariffs)
         for owner in owners:
             divided.settled[owner].append(before[owner])
             divided.corrected[owner].append(after[owner])
     return divided
+
+
+def _restore_priced_energy(frozen: SlotPrice, records: Mapping[str, TradedSlot]) -> SlotPrice:
+    """Return a slot's price with the energy for which it was set, before anybody stayed out."""
+    need_wh = sum(own.need_wh for own in records.values())
+    surplus_wh = sum(own.surplus_wh for own in records.values())
+    return replace(frozen, shared_wh=min(need_wh, surplus_wh))
 
 
 def _read_pairs(draft: Draft, market: str, day: str) -> dict[int, dict[str, PairedSlot]]:
@@ -105,10 +122,12 @@ def divide_slot(
     frozen: SlotPrice,
     tariff: SlotTariff,
     payer: FeePayer,
+    own_tariffs: Mapping[str, SlotTariff] = MappingProxyType({}),
 ) -> dict[str, SlotShare]:
     """Reallocate a slot: keep trades as far as `energies` cover them, and share the other energy.
 
-    If the sums of the trades exceed `energies`, the other side is reduced pro rata.
+    If the sums of the trades exceed `energies`, the other side is reduced pro rata. Members
+    whose `own_tariffs` are better than the price stay out of the shared energy.
 
     With the recorded energies, the result equals the slot's settlement. It depends on no earlier
     correction, so returning to those energies undoes all corrections exactly.
@@ -118,18 +137,18 @@ def divide_slot(
         {owner: min(own.sold_wh, energies[owner].surplus_wh) for owner, own in records.items()},
     )
     has_price, price = frozen.price_micro_per_kwh is not None, frozen.price_micro_per_kwh or 0
-    received_wh, supplied_wh = match_pro_rata(
-        {owner: own.need_wh - bought_wh[owner] for owner, own in energies.items()},
-        {
-            owner: own.surplus_wh - sold_wh[owner] if has_price else 0
-            for owner, own in energies.items()
-        },
-    )
+    demand_wh = {owner: own.need_wh - bought_wh[owner] for owner, own in energies.items()}
+    supply_wh = {
+        owner: own.surplus_wh - sold_wh[owner] if has_price else 0
+        for owner, own in energies.items()
+    }
+    remainder_wh = min(sum(demand_wh.values()), sum(supply_wh.values()))
     # The frozen price covers as much energy as the slot had when it was settled. Without this
     # limit, a trade of one Wh in an otherwise empty slot would price a correction of any size.
-    if (added_wh := sum(supplied_wh.values()) - frozen.shared_wh) > 0:
+    if (added_wh := remainder_wh - frozen.shared_wh) > 0:
         band, covered_nano = price_limits(payer, tariff), money_nano(price, frozen.shared_wh)
         price = price_remainder(band, frozen.shared_wh, covered_nano, added_wh)
+    received_wh, supplied_wh = match_at_price(demand_wh, supply_wh, price, payer, own_tariffs)
     return {
         owner: SlotShare(
             tariff,

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from operator import attrgetter
+from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
 import msgspec
@@ -30,6 +31,11 @@ from gridpact.core.model import (
     SlotTariff,
 )
 from gridpact.ledger.days.intervals import DayReadings
+from gridpact.ledger.days.own_tariffs import (
+    note_allocation,
+    read_latest_tariffs,
+    read_settled_tariffs,
+)
 from gridpact.ledger.days.pairs import PAIRS_SINCE, PairedDay, PairedSlot, paired_key
 from gridpact.ledger.days.trading import (
     NO_ENERGY,
@@ -57,6 +63,7 @@ from gridpact.ledger.rules.metered_settlement import (
     latest_readings,
     sales_of,
 )
+from gridpact.ledger.rules.own_prices import read_own_tariffs
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.preferences import standings
 from gridpact.ledger.rules.slots import archive_slot, readings_of
@@ -64,7 +71,7 @@ from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.settlement import NO_BILL, add_lines, registers_of
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.ledger.settlement.remainder import match_pro_rata, price_remainder
+from gridpact.ledger.settlement.remainder import match_at_price, price_remainder
 from gridpact.ledger.settlement.sharing import exchange_lines, exchanged_wh, shared_id
 
 BILLED_BY_OTHERS = (LineKind.GRID_IMPORT, LineKind.GRID_EXPORT, LineKind.NETWORK_FEE)
@@ -178,17 +185,20 @@ class RealSettlement:
             stored = draft.get(traded_key(owner, market.market, day.prices.day), TradedDay)
             if stored is not None and (record := _find(stored.slots, start_s)) is not None:
                 billed[owner] = record.energy
+        used_tariffs = read_settled_tariffs(draft, market.market, start_s, slot.tariff)
+        tariffs = read_latest_tariffs(draft, market.market, start_s, slot.tariff, day)
         divide = partial(self._divide, draft, market, start_s, slot, day.prices)
         postings = SlotPostings(draft, slot.tariff)
-        if used != latest or billed != energies:
-            before = divide(used, {owner: billed.get(owner, NO_ENERGY) for owner in used})
-            after = divide(latest, energies)
+        if used != latest or billed != energies or used_tariffs != tariffs:
+            billed = {owner: billed.get(owner, NO_ENERGY) for owner in used}
+            before = divide(used, billed, used_tariffs)
+            after = divide(latest, energies, tariffs)
             for owner, lines in after.lines.items():
                 postings.replace(owner, before.lines[owner], lines)
             postings.close()
             _store(draft, market.market, start_s, day, after)
         elif not (billed and self.has_fixed_trades):
-            _store(draft, market.market, start_s, day, divide(latest, energies))
+            _store(draft, market.market, start_s, day, divide(latest, energies, tariffs))
         self._store_pairs(draft, market, start_s, day.prices.day)
         return archive_slot(draft, market, start_s, slot, postings, self.positions.archived)
 
@@ -225,7 +235,10 @@ class RealSettlement:
         self, draft: Draft, market: Market, start_s: int, slot: SlotState
     ) -> tuple[DayReadings, _Settlement]:
         day, readings, energies = self._read_latest(draft, market, start_s, slot)
-        return day, self._divide(draft, market, start_s, slot, day.prices, readings, energies)
+        tariffs = read_latest_tariffs(draft, market.market, start_s, slot.tariff, day)
+        return day, self._divide(
+            draft, market, start_s, slot, day.prices, readings, energies, tariffs
+        )
 
     def _read_latest(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState
@@ -254,6 +267,7 @@ class RealSettlement:
         prices: DayPrices,
         readings: Readings,
         energies: Mapping[str, BillableEnergy],
+        own_tariffs: Mapping[str, SlotTariff],
     ) -> _Settlement:
         """Divide a slot's energy into metered trades, shared energy, and exchange with the grid."""
         limited = {
@@ -262,7 +276,7 @@ class RealSettlement:
         }
         trades = self.confirm(draft, market, start_s, slot, limited)
         division, records = _share_remainder(
-            market.market, start_s, slot.tariff, prices.payer, trades, energies
+            market.market, start_s, slot.tariff, prices.payer, trades, energies, own_tariffs
         )
         lines, totals = add_grid_lines(division, start_s, slot.tariff, readings)
         if prices.own_supplier:
@@ -274,8 +288,9 @@ class RealSettlement:
     ) -> Division:
         trades = self.confirm(draft, market, start_s, slot, readings)
         payer = self.get_payer(market)
+        own_tariffs = read_own_tariffs(draft, market.market, start_s, slot.tariff)
         return share_simulated_remainder(
-            market.market, start_s, slot.tariff, payer, trades, readings
+            market.market, start_s, slot.tariff, payer, trades, readings, own_tariffs
         )
 
 
@@ -286,13 +301,14 @@ def share_simulated_remainder(
     payer: FeePayer,
     trades: Division,
     readings: Readings,
+    own_tariffs: Mapping[str, SlotTariff] = MappingProxyType({}),
 ) -> Division:
     """Add the shared remainder to a simulated slot's trades; all metered energy takes part."""
     energies = {}
     for owner, own in readings.items():
         export_wh, import_wh = registers_of(own)
         energies[owner] = BillableEnergy(import_wh, export_wh, import_wh, export_wh, 0, 0)
-    division, _ = _share_remainder(market, start_s, tariff, payer, trades, energies)
+    division, _ = _share_remainder(market, start_s, tariff, payer, trades, energies, own_tariffs)
     return division
 
 
@@ -303,6 +319,7 @@ def _share_remainder(
     payer: FeePayer,
     trades: Division,
     energies: Mapping[str, BillableEnergy],
+    own_tariffs: Mapping[str, SlotTariff],
 ) -> tuple[Division, dict[str, TradedSlot]]:
     """Add the shared remainder to the confirmed trades; also return each member's trade totals."""
     lines = {owner: list(trades.lines.get(owner, ())) for owner in energies}
@@ -313,13 +330,14 @@ def _share_remainder(
         records[owner] = TradedSlot(start_s, *energy, *amounts)
     price = None
     if leaves_room(tariff):
-        bought_wh, sold_wh = match_pro_rata(
-            {owner: own.need_wh - own.bought_wh for owner, own in records.items()},
-            {owner: own.surplus_wh - own.sold_wh for owner, own in records.items()},
-        )
+        demand_wh = {owner: own.need_wh - own.bought_wh for owner, own in records.items()}
+        supply_wh = {owner: own.surplus_wh - own.sold_wh for owner, own in records.items()}
         paid_nano = -sum(record.bought_nano for record in records.values())
         band = price_limits(payer, tariff)
-        price = price_remainder(band, trades.contracted_wh, paid_nano, sum(sold_wh.values()))
+        # The price is set before anybody stays out, so that no misstated own price can move it.
+        remainder_wh = min(sum(demand_wh.values()), sum(supply_wh.values()))
+        price = price_remainder(band, trades.contracted_wh, paid_nano, remainder_wh)
+        bought_wh, sold_wh = match_at_price(demand_wh, supply_wh, price, payer, own_tariffs)
         reference = shared_id(market, start_s)
         for side, parts_wh in ((Side.OFFER, sold_wh), (Side.BID, bought_wh)):
             for owner, energy_wh in parts_wh.items():
@@ -380,6 +398,7 @@ def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _S
     """Store a settled slot's totals, price and members' energy, replacing earlier values."""
     totals, prices = result.totals, day.prices
     draft.put(shared_key(market, start_s), totals)
+    note_allocation(draft, market, start_s, day)
     price = SlotPrice(start_s, totals.price_micro_per_kwh, totals.shared_wh)
     if price != _find(prices.slots, start_s):
         updated = msgspec.structs.replace(prices, slots=_insert(prices.slots, price))

@@ -22,6 +22,7 @@ from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Steps, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import CLOCK, endorsement_key, slot_key, tariff_key
+from gridpact.ledger.rules.own_prices import fix_own_prices
 from gridpact.ledger.rules.schedule import follow_timetable
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE, all_have_reported
 from gridpact.ledger.rules.timetable import schedule_key
@@ -105,6 +106,8 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
             return Verdict.TARIFF_MISSING
         draft.put(slot_key(market.market, start_s), moved)
     draft.day_cache = None
+    if body.phase == Phase.OPEN:  # A slot whose gate opens again keeps its prices.
+        fix_own_prices(draft, market, [start_s for start_s in starts if slots[start_s] is None])
     if body.phase == Phase.FINAL:
         score_rounds(draft, rules, market, starts)  # before voting weights, which may follow scores
         end_round(draft, rules, market, starts)

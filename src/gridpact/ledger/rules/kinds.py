@@ -151,3 +151,4 @@ class Kind(IntEnum):
     RENAME_POINTS = 289
     FUEL = 300
     INTENSITIES = 301
+    OWN_PRICES = 302

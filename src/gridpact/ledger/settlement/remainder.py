@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from gridpact.core.model import FeePayer, SlotTariff
 from gridpact.core.units import floor_divide
+from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.ledger.settlement.sharing import in_proportion
 
 
@@ -18,6 +20,28 @@ def match_pro_rata(
     """
     total_wh = min(sum(demand_wh.values()), sum(supply_wh.values()))
     return in_proportion(total_wh, demand_wh), in_proportion(total_wh, supply_wh)
+
+
+def match_at_price(
+    demand_wh: Mapping[str, int],
+    supply_wh: Mapping[str, int],
+    price: int,
+    payer: FeePayer,
+    own_tariffs: Mapping[str, SlotTariff],
+) -> tuple[dict[str, int], dict[str, int]]:
+    """Match pro rata, without the members who do better with their own supplier than at `price`.
+
+    Each side counts its share of the network fee. At an equal price, a member takes part.
+    """
+    buyers_wh = dict(demand_wh)
+    sellers_wh = dict(supply_wh)
+    for owner, tariff in own_tariffs.items():
+        lowest, highest = price_limits(payer, tariff)
+        if price > highest and owner in buyers_wh:
+            buyers_wh[owner] = 0
+        if price < lowest and owner in sellers_wh:
+            sellers_wh[owner] = 0
+    return match_pro_rata(buyers_wh, sellers_wh)
 
 
 def price_remainder(

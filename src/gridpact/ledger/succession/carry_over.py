@@ -51,6 +51,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("allowances", "allowance-corrections"),
     *("goods-orders", "goods-books", "goods-trades", "goods-turnover", "goods-day"),
     *("composite", "backing", "fuel", "intensities", "carbon-day"),
+    *("own-prices", "own-price-day", "allocated-slots"),
     *("grid-rules", "grid-limits", "grid-check"),
 }
 """Namespaces that mean the same in every market."""

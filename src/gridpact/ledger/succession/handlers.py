@@ -21,6 +21,7 @@ from gridpact.ledger.policy.moves import PAUSE, is_agreed_successor
 from gridpact.ledger.rules.interfaces import Call, KindRule, rules_version
 from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.rules.own_prices import OWN_PRICES_SINCE
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.statements import check_lines, line_count
 from gridpact.ledger.succession.carry_over import (
@@ -49,6 +50,7 @@ _WHILE_PAUSED = frozenset((Kind.VOTE, Kind.CONFIRM_MOVE, Kind.CANCEL_MOVE))
 _NAMESPACES_SINCE = {
     GRID_PRICES: GRID_PRICES_SINCE,
     **dict.fromkeys(("fuel", "intensities", "carbon-day"), FUELS_SINCE),
+    **dict.fromkeys(("own-prices", "own-price-day", "allocated-slots"), OWN_PRICES_SINCE),
 }
 """First rules version of the namespaces that are younger than the import."""
 

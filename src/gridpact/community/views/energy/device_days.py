@@ -20,6 +20,7 @@ from gridpact.core.model import (
 from gridpact.ledger.days.corrections import SlotShare, divide_slot
 from gridpact.ledger.days.trading import NO_ENERGY, BillableEnergy, DayPrices, SlotPrice, TradedSlot
 from gridpact.ledger.rules.keys import UNBILLED, metering_key, position_key, slot_key
+from gridpact.ledger.rules.own_prices import get_own_tariff
 from gridpact.ledger.rules.terms import MarketTerms, get_terms_on
 from gridpact.ledger.settlement import NO_BILL, add_lines
 from gridpact.markets.microgrid.confirmation import confirmed_lines
@@ -70,7 +71,11 @@ def divide_device_readings(
         energies = {member: record.energy for member, record in records.items()}
         records |= _confirm_bargain(source, start_s, slot, energies)
         price = SlotPrice(start_s, slot.turnover_nano // max(1, slot.traded_wh), slot.traded_wh)
-        divided = divide_slot(records, energies, price, slot.tariff, day.prices.payer)
+        own_tariffs = {
+            member: get_own_tariff(source.view, source.market.market, member, start_s, slot.tariff)
+            for member in shares
+        }
+        divided = divide_slot(records, energies, price, slot.tariff, day.prices.payer, own_tariffs)
         for member, share in divided.items():
             shares[member].append(share)
     return shares

@@ -45,6 +45,7 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.billing.lines import add_refund, sum_energy_lines, sum_other_lines
 from gridpact.ledger.days.corrections import SlotShare, divide_day
 from gridpact.ledger.days.intervals import DayReadings, locate_slot, slot_wh
+from gridpact.ledger.days.own_tariffs import allocated_key
 from gridpact.ledger.days.penalties import reassess_penalties
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import CommunityDay, midnight_s
@@ -52,6 +53,7 @@ from gridpact.ledger.kernel import Draft, Entry
 from gridpact.ledger.kernel.memory_state import PlainState
 from gridpact.ledger.rules.calendar import calendar_key, end_of_slot_s
 from gridpact.ledger.rules.keys import shared_key, slot_carbon_key, slot_key
+from gridpact.ledger.rules.own_prices import own_price_day_key
 from gridpact.ledger.rules.terms import get_terms_on
 
 Results = dict[str, MemberResult]
@@ -136,8 +138,10 @@ def _load_day(source: DaySource) -> Draft:
     for member in source.memberships:
         keys.append(f"membership/{member}/{name}")
         kinds = "traded-day", "paired-day", "energy", "marks", "grid-limits", "fulfilment"
+        keys.append(own_price_day_key(member, name, source.day))
         keys += (f"{kind}/{member}/{name}/{source.day}" for kind in kinds)
     keys += [calendar_key(name), *(slot_key(name, start_s) for start_s in source.slot_starts)]
+    keys.append(allocated_key(name, source.day))
     state = PlainState(LEAVES.values())
     for key in keys:
         if (value := source.view.value(key)) is not None:
