@@ -21,6 +21,7 @@ STEP_S = 900
 TIME_PRICES_MAX = 8
 """Maximum number of time-of-day prices, which limits a day to 32 price windows."""
 _CLOCK = r"([01][0-9]|2[0-3]):(00|15|30|45)"
+HOURS_PATTERN = rf"^{_CLOCK}-({_CLOCK}|24:00)\Z"
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 TimePriceKey = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9-]{0,31}\Z")]
 
@@ -28,7 +29,7 @@ TimePriceKey = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9-]{0,31}\Z")]
 class TimePrice(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """A table `[time_of_day.KEY]`: prices that replace the common ones at certain hours."""
 
-    hours: Annotated[str, Meta(pattern=rf"^{_CLOCK}-({_CLOCK}|24:00)\Z")]
+    hours: Annotated[str, Meta(pattern=HOURS_PATTERN)]
     """Local time, such as `10:00-16:00`; `22:00-06:00` is the beginning and end of each day."""
     shared: Annotated[Steps, Meta(min_length=1)]
     """Price that members pay in these hours, by start date; the first date starts the table."""

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from gridpact.core.codec import Name, Natural, Quantity, SignedQuantity, Text, Wire, WireType
 from gridpact.core.model import SlotTariff
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.rules.time_of_day import TimeOfDay
 
 Duration = Annotated[int, Meta(ge=0, le=31 * SECONDS_PER_DAY)]
 Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
@@ -93,6 +94,10 @@ class TermsExtension(Wire, frozen=True):
     """1 with `quotes=scarcity`."""
     grid_mg_per_kwh: Quantity | None
     """Emission factor of the grid; None for that of the genesis file."""
+    binds_own_prices: Literal[0, 1]
+    """1 with `supplier_prices=own`."""
+    time_of_day: TimeOfDay | None
+    """The hours in which other prices apply than the standing ones."""
 
 
 class MarketTerms(Wire, frozen=True):
@@ -115,7 +120,7 @@ class MarketTerms(Wire, frozen=True):
     # field. Terms that need no extension keep their bytes, and all code reads `extension`.
     region: Name | TermsExtension
     """Name of the account for network fees, followed by `.scarcity` with `quotes=scarcity`. Terms
-    that set the grid's emission factor have an extension here instead."""
+    that set any other value of `TermsExtension` have it here instead."""
     own_supplier: Literal[0, 1]
     """1 if members keep their own supplier, so that grid energy is shown but not posted."""
     readings: ReadingSource
@@ -136,7 +141,7 @@ class MarketTerms(Wire, frozen=True):
         if isinstance(self.region, TermsExtension):
             return self.region
         name = self.region.removesuffix(SCARCITY_SUFFIX)
-        return TermsExtension(name, 0 if name == self.region else 1, None)
+        return TermsExtension(name, 0 if name == self.region else 1, None, 0, None)
 
     @property
     def follows_scarcity(self) -> bool:
@@ -148,20 +153,31 @@ class MarketTerms(Wire, frozen=True):
         """Name of the account for network fees, which the term `quotes` does not change."""
         return self.extension.fee_region
 
-    def extend(self, **values: int | None) -> MarketTerms:
+    @property
+    def binds_own_prices(self) -> bool:
+        """Whether the prices of a member's own supplier bind its orders and the remainder."""
+        return bool(self.extension.binds_own_prices)
+
+    @property
+    def time_of_day(self) -> TimeOfDay | None:
+        """The price windows, or None if the standing prices apply at all hours."""
+        return self.extension.time_of_day
+
+    def extend(self, **values: int | TimeOfDay | None) -> MarketTerms:
         """Return the terms with other values of `extension`, in the released form if possible."""
         extension = replace(self.extension, **values)
-        if extension.grid_mg_per_kwh is not None:
+        has_factor = extension.grid_mg_per_kwh is not None
+        if has_factor or extension.binds_own_prices or extension.time_of_day:
             return replace(self, region=extension)
         suffix = SCARCITY_SUFFIX if extension.follows_scarcity else ""
         return replace(self, region=extension.fee_region + suffix)
 
     def remove_extension(self) -> MarketTerms:
         """Return the terms without the values that earlier releases cannot decode."""
-        return self.extend(grid_mg_per_kwh=None)
+        return self.extend(grid_mg_per_kwh=None, binds_own_prices=0, time_of_day=None)
 
     def build_tariff(self, billing_day: str) -> SlotTariff:
-        """Return the standing prices as the tariff of a day."""
+        """Return the standing prices as a tariff of a day; they apply outside the windows."""
         return SlotTariff(
             self.retail_micro_per_kwh,
             self.feed_in_micro_per_kwh,
@@ -169,6 +185,17 @@ class MarketTerms(Wire, frozen=True):
             self.fee_region,
             billing_day,
         )
+
+    def build_slot_tariff(self, billing_day: str, start_s: int) -> SlotTariff:
+        """Return the tariff of the slot that starts at a Unix time."""
+        tariff = self.build_tariff(billing_day)
+        return self.time_of_day.apply(tariff, start_s) if self.time_of_day else tariff
+
+    def list_tariffs(self) -> list[SlotTariff]:
+        """Return the standing prices and those of each window, as tariffs of the first day."""
+        tariff = self.build_tariff(self.first_day)
+        windows = self.time_of_day.windows if self.time_of_day else ()
+        return [tariff, *(window.apply(tariff) for window in windows)]
 
 
 class TermsHistory(Wire, frozen=True):
