@@ -27,6 +27,7 @@ from tests.support import (
     limit_cases,
     move_cases,
     oversight_cases,
+    own_price_cases,
     parent_cases,
     participation_cases,
     path_cases,
@@ -824,6 +825,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     *((kind.name.lower(), rows(row(kind))) for kind, rows in price_cases.ROWS.items()),
     *((k.name.lower(), move_cases.list_rows(k, row(k))) for k in move_cases.MOVE_BODIES),
     *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in fuel_cases.ROWS.items()),
+    ("own_prices", own_price_cases.list_rows(row(Kind.OWN_PRICES), Odd(1))),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
@@ -843,6 +845,7 @@ WORLDS |= {
     kind.name.lower(): oversight_cases.world for kind in oversight_cases.ROWS | price_cases.ROWS
 }
 WORLDS |= dict.fromkeys(("rating", "order_batch"), world_with_rules_9)
+WORLDS["own_prices"] = fuel_cases.world
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 

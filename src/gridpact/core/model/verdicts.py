@@ -77,7 +77,9 @@ class Verdict(IntEnum):
     TARIFF_MISSING = 33
     """A slot cannot open before the price authority has set its tariff."""
     TARIFF_WRONG = 34
-    """Feed-in tariff plus network fee is not below the retail price, or the slot is open."""
+    """Feed-in tariff plus network fee is not below the retail price, the slot is open, or a
+    member's own prices have a part that the market does not accept.
+    """
     GATE_CLOSED = 35
     """Orders of this slot can no longer be sent or cancelled."""
     NOT_DELIVERED = 36

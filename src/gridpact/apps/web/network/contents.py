@@ -45,7 +45,7 @@ _CATEGORIES = (
     (Message("Invoices"), "ISSUE_DOCUMENTS"),
     (Message("Payments"), "DEPOSIT WITHDRAW PAYOUT REQUEST_APPROVAL DECIDE_APPROVAL"),
     (Message("Prices"), "TARIFF DAY_TARIFF MARKET_TERMS"),
-    (Message("Members' instructions"), "STANDING_INSTRUCTIONS PREFERENCE"),
+    (Message("Members' instructions"), "STANDING_INSTRUCTIONS PREFERENCE OWN_PRICES"),
     (
         Message("Members and keys"),
         (

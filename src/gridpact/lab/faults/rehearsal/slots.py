@@ -2,7 +2,7 @@
 
 It checks the ledger's results, so it must import nothing from gridpact. Sources: `orders-csv.md`,
 `real-settlement.md` and `docs/adr/markets.md`. It covers members with one order a slot, without
-preferences, and with a participation factor of 100 %.
+preferences or own prices, and with a participation factor of 100 %.
 """
 
 from __future__ import annotations
