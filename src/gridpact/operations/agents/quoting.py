@@ -17,6 +17,23 @@ if TYPE_CHECKING:
     from gridpact.core.model import SlotPrices, SlotTariff
 
 
+def bound_prices(
+    side: Side,
+    tariff: SlotTariff | SlotPrices,
+    payer: FeePayer,
+    own_tariff: SlotTariff | SlotPrices,
+) -> tuple[int, int]:
+    """Return the part of the band in which a side does no worse than with its own supplier.
+
+    If there is no such part, the lower bound exceeds the upper bound.
+    """
+    lowest, highest = price_limits(payer, tariff)
+    own_lowest, own_highest = price_limits(payer, own_tariff)
+    if side == Side.OFFER:
+        return max(0, lowest, own_lowest), highest
+    return max(0, lowest), min(highest, own_highest)
+
+
 @dataclass(frozen=True, slots=True)
 class StandingLimits:
     """A member's limit prices. A side without a price trades only with the grid."""
@@ -35,11 +52,14 @@ class StandingLimits:
         return cls(lowest if instructions.sell else None, highest if instructions.buy else None)
 
     def choose_price(
-        self, side: Side, tariff: SlotTariff | SlotPrices, payer: FeePayer
+        self,
+        side: Side,
+        tariff: SlotTariff | SlotPrices,
+        payer: FeePayer,
+        own_tariff: SlotTariff | SlotPrices | None = None,
     ) -> int | None:
-        """Return the limit clamped to the price band, or None if no allowed price satisfies it."""
-        lowest, highest = price_limits(payer, tariff)
-        lowest = max(0, lowest)
+        """Return the limit clamped to `bound_prices`, or None if no such price satisfies it."""
+        lowest, highest = bound_prices(side, tariff, payer, own_tariff or tariff)
         selling = side == Side.OFFER
         limit = self.sell_above_micro_per_kwh if selling else self.buy_below_micro_per_kwh
         if limit is None:
@@ -56,16 +76,22 @@ class OrderPrices(NamedTuple):
 
 
 def price_order(
-    given: BookInstructions, payer: FeePayer, side: Side, tariff: SlotTariff, coverage: Coverage
+    given: BookInstructions,
+    payer: FeePayer,
+    side: Side,
+    tariff: SlotTariff,
+    coverage: Coverage,
+    own_tariff: SlotTariff | None = None,
 ) -> OrderPrices | None:
-    """Return the prices of a real member's order, or None if its limit allows no order."""
-    limit = StandingLimits.from_instructions(given).choose_price(side, tariff, payer)
+    """Return the prices of a real member's order; None if its limit or its supplier allows none."""
+    limit = StandingLimits.from_instructions(given).choose_price(side, tariff, payer, own_tariff)
     if limit is None:
         return None
     is_selling = side == Side.OFFER
     tighter, looser = (max, min) if is_selling else (min, max)
     lowest, highest = band = price_limits(payer, tariff)
-    default = tighter(quote_by_scarcity(side, band, coverage), limit)
+    own_band = price_limits(payer, own_tariff or tariff)
+    default = tighter(quote_by_scarcity(side, band, coverage, own_band), limit)
     own_cents = given.sell_quote if is_selling else given.buy_quote
     if own_cents is None:
         # With a looser limit, one trade of 1 Wh could set the second stage's price for everybody.

@@ -50,21 +50,33 @@ UNSHARED = Coverage(0, 0)
 """The assumption that only trades avoid the grid: each side quotes its end of the band."""
 
 
-def quote_by_scarcity(side: Side, band: tuple[int, int], coverage: Coverage) -> int:
+def quote_by_scarcity(
+    side: Side, band: tuple[int, int], coverage: Coverage, own_band: tuple[int, int] | None = None
+) -> int:
     """Return the default quote in a price band. All prices are in micro-currency per kWh.
 
-    A bid is never below an offer, so default orders always match.
+    Without own prices, a bid is never below an offer, so default orders always match.
+
+    Args:
+        own_band: the band at the prices of the member's own supplier, which takes or delivers the
+            energy that neighbours do not. If it excludes all of `band`, so does the quote.
 
     >>> dusk = Coverage(covered_permille=200, sold_permille=1000)
     >>> [quote_by_scarcity(side, (80_000, 270_000), dusk) for side in (Side.BID, Side.OFFER)]
     [251000, 175000]
+    >>> quote_by_scarcity(Side.BID, (80_000, 270_000), dusk, own_band=(80_000, 200_000))
+    195000
     """
     lowest, highest = band
+    own_lowest, own_highest = own_band or band
     middle = (lowest + highest) // 2
     if side == Side.BID:
-        quote = highest - (highest - middle) * coverage.covered_permille // PERMILLE
+        quote = own_highest - (own_highest - middle) * coverage.covered_permille // PERMILLE
     else:
-        quote = lowest + (middle - lowest) * coverage.sold_permille // PERMILLE
+        quote = own_lowest + (middle - own_lowest) * coverage.sold_permille // PERMILLE
+    if own_band is not None:
+        is_bid = side == Side.BID
+        quote = min(quote, own_highest, highest) if is_bid else max(quote, own_lowest, lowest)
     return max(0, quote)  # A feed-in price can be negative, but an order's price cannot.
 
 
