@@ -59,3 +59,11 @@ def build_clock(time_zone: str, first_day: date) -> LocalClock:
             "one price for the whole day"
         )
     return clock
+
+
+def is_clock_of(clock: LocalClock, time_zone: str, first_day: date) -> bool:
+    """Return whether a clock is that of a time zone, by this computer's time zone data."""
+    try:
+        return clock == build_clock(time_zone, first_day)
+    except (ValueError, OverflowError):  # A proposal can name any zone and any day.
+        return False

@@ -172,13 +172,21 @@ def create_community(
 
 def preview_terms(founding: Founding, settings: Settings) -> MarketTerms:
     """Return a new market's initial terms without creating it; raise InputError if invalid."""
-    return _choose_terms(founding, _define_market(founding), settings)
+    return _choose_terms(founding, _define_market(founding), settings, RULES_VERSION)
 
 
 def build_genesis(
-    folder: Path, founding: Founding, settings: Settings, office_key: bytes
+    folder: Path,
+    founding: Founding,
+    settings: Settings,
+    office_key: bytes,
+    rules: int | None = None,
 ) -> Genesis:
-    """Return the genesis of a community's ledger, and copy its grid model into `folder`."""
+    """Return the genesis of a community's ledger, and copy its grid model into `folder`.
+
+    Args:
+        rules: the version of the rules that the default terms must suit; by default the newest.
+    """
     market = _define_market(founding)
     roles = _OFFICE_ROLES if founding.mode.has_market else _OFFICE_ROLES & ~Role.ISSUER
     if not founding.has_node:
@@ -198,7 +206,7 @@ def build_genesis(
     )
     if not founding.has_node:
         return genesis
-    terms = _choose_terms(founding, market, settings)
+    terms = _choose_terms(founding, market, settings, rules or RULES_VERSION)
     rehearsal = founding.rehearsal_clock
     if rehearsal is None and founding.rehearsal_speed is not None and terms.timetable is not None:
         opening_s = terms.start_s - terms.timetable.open_s
@@ -247,7 +255,9 @@ def _apply_rules(market: Market, rules: Mapping[str, object]) -> Market:
     return market
 
 
-def _choose_terms(founding: Founding, market: Market, settings: Settings) -> MarketTerms:
+def _choose_terms(
+    founding: Founding, market: Market, settings: Settings, rules: int
+) -> MarketTerms:
     if not founding.mode.has_market:
         return build_sharing_terms(market, settings.time_zone)
     today = datetime.fromtimestamp(time.time(), settings.zone).date()
@@ -257,7 +267,7 @@ def _choose_terms(founding: Founding, market: Market, settings: Settings) -> Mar
     if first_day < today and founding.rehearsal_speed is None:
         text = f"{first_day} has passed; choose {today} or a later day, or add --rehearsal"
         raise InputError([Problem("--start", text)])
-    terms = build_first_terms(market, first_day, settings.time_zone)
+    terms = build_first_terms(market, first_day, settings.time_zone, rules)
     return change_terms(terms, founding.terms, market, settings.general_profile.max_price)
 
 

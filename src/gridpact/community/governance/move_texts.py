@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import asdict
 
 from gridpact.community.governance.printable import make_printable
-from gridpact.community.trading.terms import format_terms
+from gridpact.community.trading.terms import format_terms, join_terms
 from gridpact.community.trading.validators import VOTING_POLICIES
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InputError
@@ -58,7 +58,8 @@ def describe_move(proposal: MoveProposal) -> Iterator[Message]:
             market=market.mechanism if market else "?",
             day=date.fromisoformat(terms.first_day),
         )
-        yield Message("Terms, in cents per kWh: {values}", values=_join(format_terms(terms)))
+        values = make_printable(join_terms(format_terms(terms)))
+        yield Message("Terms, in cents per kWh: {values}", values=values)
         if market is not None:
             yield Message("Rules: {values}", values=_join(_list_rules(market)))
     if changes.certificates:

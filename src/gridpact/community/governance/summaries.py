@@ -65,7 +65,12 @@ _PRICES = {
     "feed_in": Message("the feed-in price"),
     "network_fee": Message("the network fee"),
 }
-_TERMS = {**_PRICES, "carbon": Message("the grid's emission factor")}
+_TERMS = {
+    **_PRICES,
+    "carbon": Message("the grid's emission factor"),
+    "supplier_prices": Message("the supplier's prices that bind"),
+    "time_of_day": Message("the prices by time of day"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -278,6 +283,14 @@ def _list_values(terms: MarketTerms, zone: tzinfo, market: Market) -> dict[str, 
     values |= {name: Message("{price} ct/kWh", price=Decimal(texts[name])) for name in _PRICES}
     if "carbon" in texts:
         values["carbon"] = Message("{grams} g/kWh", grams=Decimal(texts["carbon"]))
+    values["supplier_prices"] = (
+        Message("each member's own") if terms.binds_own_prices else Message("the common ones")
+    )
+    values["time_of_day"] = (
+        Message("“{windows}” in ct/kWh", windows=texts["time_of_day"])
+        if terms.time_of_day
+        else Message("one price all day")
+    )
     fields = asdict(terms) | (asdict(terms.timetable) if terms.timetable else {})
     fields["region"] = terms.fee_region
     values["start_offset_s"] = str(

@@ -147,6 +147,7 @@ class Trading(Mode):
     def inherit_terms(self, first_day: date) -> dict[str, str]:
         present = format_terms(self.office.terms.on(first_day.isoformat()))
         names = ["retail", "feed_in", "network_fee", "readings", "wait", "correction_days"]
+        names += ["supplier_prices", "time_of_day"]
         if present["quotes"] == "limits":  # Scarcity is the default of every market that allows it.
             names.append("quotes")
         return {name: present[name] for name in names if name in present}

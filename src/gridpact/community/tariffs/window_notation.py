@@ -6,19 +6,20 @@ A window has the hours, weekdays and months of a table `[time_of_day.KEY]`, foll
 from __future__ import annotations
 
 import re
+from datetime import date
 from decimal import Decimal
-from itertools import groupby
+from itertools import groupby, product
 from typing import TYPE_CHECKING, get_args
 
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.tariffs.time_of_day import HOURS_PATTERN, Weekday
-from gridpact.core.units import MICRO_PER_CENT
+from gridpact.core.text.translation import Message
+from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_DAY
 from gridpact.ledger.rules.time_of_day import WINDOWS_MAX, TimeOfDay, Window
 from gridpact.operations.local_clock import build_clock
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
-    from datetime import date
 
 PRICE_FIELDS = {
     "retail": "retail_micro_per_kwh",
@@ -62,13 +63,29 @@ def parse_time_of_day(
     if len(parts) > WINDOWS_MAX:
         raise ValueError(f"has {len(parts)} windows; give at most {WINDOWS_MAX}")
     windows = tuple(_parse_window(part, max_price_cents, keys) for part in parts)
+    _check_reachable(windows)
     return TimeOfDay(build_clock(time_zone, first_day), windows)
+
+
+def _check_reachable(windows: Sequence[Window]) -> None:
+    """Raise ValueError if earlier windows cover all times of another, whose prices they hide."""
+    days = [date(2001, month, day) for month in range(1, 13) for day in range(1, 8)]
+    edges_s = {at_s % SECONDS_PER_DAY for item in windows for at_s in (0, item.start_s, item.end_s)}
+    for index, window in enumerate(windows):
+        times = (time for time in product(days, edges_s) if window.includes(*time))
+        if all(any(other.includes(*time) for other in windows[:index]) for time in times):
+            text = Message(
+                "The window {times} would never apply, because earlier ones cover it. Put it "
+                "first, or give one window all the prices of these hours.",
+                times=format_times(window),
+            )
+            raise ValueError(text)
 
 
 def _parse_window(text: str, max_price_cents: float, keys: Collection[str]) -> Window:
     hours, *words = text.split() or [""]
     remedy = f'write a window such as "17:00-21:00 mon-fri oct-mar retail=42", or {NO_WINDOWS}'
-    if not re.match(HOURS_PATTERN, hours):
+    if not re.match(HOURS_PATTERN, hours) or hours[:5] == hours[6:]:
         raise ValueError(f"{hours!r} is not a span of quarter hours; {remedy}")
     weekdays: set[int] = set()
     months: set[int] = set()
@@ -107,6 +124,19 @@ def _parse_names(text: str, names: Sequence[str]) -> set[int]:
         first, last = names.index(ends[0]), names.index(ends[-1])
         indices |= {(first + n) % len(names) for n in range((last - first) % len(names) + 1)}
     return indices
+
+
+def check_fit(time_of_day: TimeOfDay | None, slot_length_s: int) -> None:
+    """Raise ValueError, with the remedy, if a window begins or ends within a slot."""
+    for window in time_of_day.windows if time_of_day else ():
+        if not window.fits(slot_length_s):
+            text = Message(
+                "The window {times} begins or ends within a slot, which has only one price. Give "
+                "times that are multiples of {minutes} minutes.",
+                times=format_hours(window),
+                minutes=slot_length_s // 60,
+            )
+            raise ValueError(text)
 
 
 def format_hours(window: Window) -> str:

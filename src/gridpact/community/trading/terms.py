@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING
@@ -12,15 +13,25 @@ from msgspec.structs import replace
 from gridpact.community.settings.types import CO2_MAX
 from gridpact.community.tariffs.plausibility import check_size, check_start
 from gridpact.community.tariffs.prices import cents_text
+from gridpact.community.tariffs.window_notation import (
+    PRICE_FIELDS,
+    check_fit,
+    format_time_of_day,
+    format_times,
+    get_window_prices,
+    parse_price_micro,
+    parse_time_of_day,
+)
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.registry import MARKETS
-from gridpact.core.text.translation import Message, verbatim
+from gridpact.core.text.translation import Message, join_messages, verbatim
 from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.days.derived_readings import waits_for_files
 from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.rules.terms import (
+    EXTENSION_SINCE,
     NEVER,
     SCARCITY_SUFFIX,
     MarketTerms,
@@ -28,6 +39,7 @@ from gridpact.ledger.rules.terms import (
     Timetable,
 )
 from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
+from gridpact.operations.local_clock import is_clock_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -36,11 +48,6 @@ if TYPE_CHECKING:
     from gridpact.ledger.rules.genesis import Market
 
 SOURCES = {"files": ReadingSource.METERING_OPERATOR, "devices": ReadingSource.DEVICES}
-_PRICES = {
-    "retail": "retail_micro_per_kwh",
-    "feed_in": "feed_in_micro_per_kwh",
-    "network_fee": "network_fee_micro_per_kwh",
-}
 LABELS = {
     "retail": Message("Price at members' own suppliers"),
     "feed_in": Message("Feed-in tariff"),
@@ -49,8 +56,11 @@ LABELS = {
 }
 """The names of terms on pages."""
 _DURATIONS = {"opening": "open_s", "gate": "gate_s", "clearing": "clearing_s", "wait": "readings_s"}
-KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days", "quotes", "carbon")
+EXTENSION_KEYS = ("carbon", "supplier_prices", "time_of_day")
+"""The terms that can need a `TermsExtension`."""
+KEYS = (*PRICE_FIELDS, *_DURATIONS, "readings", "correction_days", "quotes", *EXTENSION_KEYS)
 _QUOTES = {"scarcity": 1, "limits": 0}
+_SUPPLIER_PRICES = {"own": 1, "common": 0}
 UNTIL_FILES = "files"
 """The value of `wait` with which a day waits for its files; see `waits_for_files`."""
 _FILES_DEADLINE_S = 3 * SECONDS_PER_DAY
@@ -65,9 +75,13 @@ def has_order_book(market: Market) -> bool:
     return bool(MARKETS[market.mechanism].match)
 
 
-def build_first_terms(market: Market, first_day: date, time_zone: str) -> MarketTerms:
-    """Return the default terms of a new community, whose members keep their own suppliers."""
-    return MarketTerms(
+def build_first_terms(market: Market, first_day: date, time_zone: str, rules: int) -> MarketTerms:
+    """Return the default terms of a new market, whose members keep their own suppliers.
+
+    Args:
+        rules: the version of the rules under which it starts.
+    """
+    terms = MarketTerms(
         market=market.market,
         first_day=first_day.isoformat(),
         start_s=midnight_s(first_day, parse_zone(time_zone)),
@@ -81,11 +95,13 @@ def build_first_terms(market: Market, first_day: date, time_zone: str) -> Market
         own_supplier=1,
         readings=ReadingSource.METERING_OPERATOR,
     )
+    return terms.extend(binds_own_prices=int(rules >= EXTENSION_SINCE))
 
 
 def build_sharing_terms(market: Market, time_zone: str) -> MarketTerms:
     """Return the terms that validators need of a community whose members do not trade."""
-    return replace(build_first_terms(market, date.fromisoformat(NEVER), time_zone), timetable=None)
+    terms = build_first_terms(market, date.fromisoformat(NEVER), time_zone, EXTENSION_SINCE)
+    return replace(terms.remove_extension(), timetable=None)
 
 
 def change_terms(
@@ -101,7 +117,7 @@ def change_terms(
         try:
             terms = _change(terms, key, text, market, max_price_cents)
         except ValueError as error:
-            problems.append(Problem(f"{key}={text}", str(error)))
+            problems.append(Problem(f"{key}={text}", error.args[0]))
     if terms.timetable is not None and terms.readings is ReadingSource.DEVICES:
         if changes.get("wait") == UNTIL_FILES and "readings" not in changes:
             text = "applies only with readings=files; give a duration such as 3d"
@@ -111,8 +127,8 @@ def change_terms(
     if terms.follows_scarcity and not has_order_book(market):
         text = f"needs an order book, which {market.mechanism} lacks; keep quotes=limits"
         problems.append(Problem("quotes=scarcity", text))
-    if not problems and _PRICES.keys() & changes.keys():
-        problems += _check_price_band(terms)
+    if not problems and changes.keys() & {*PRICE_FIELDS, "time_of_day"}:
+        problems += list(_check_price_band(terms)) or _check_window_bands(terms, market)
     if not problems:
         texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
         problems = [Problem("terms", _use_own_names(text)) for text in texts]
@@ -132,12 +148,50 @@ def _check_price_band(terms: MarketTerms) -> Iterator[Problem]:
         yield Problem(f"terms from {terms.first_day}", text)
 
 
+def _check_window_bands(terms: MarketTerms, market: Market) -> Iterator[Problem]:
+    tariffs = terms.list_tariffs()
+    for window, tariff in zip(terms.windows, tariffs[1:], strict=True):
+        if not leaves_room(tariff):
+            text = Message(
+                "In the window {times}, the retail price of {retail} does not exceed the feed-in "
+                "tariff of {feed_in} plus the network fee of {network_fee}, so nobody could "
+                "trade. Change that window's prices.",
+                times=format_times(window),
+                retail=Decimal(cents_text(tariff.retail_micro_per_kwh)),
+                feed_in=Decimal(cents_text(tariff.feed_in_micro_per_kwh)),
+                network_fee=Decimal(cents_text(tariff.network_fee_micro_per_kwh)),
+            )
+            yield Problem("time_of_day", text)
+            return
+    lowest = max(item.feed_in_micro_per_kwh for item in tariffs)
+    highest = min(item.retail_micro_per_kwh - item.network_fee_micro_per_kwh for item in tariffs)
+    if market.mechanism == "bilateral" and highest <= lowest:
+        text = Message(
+            "A contract has one price for its whole day, but none lies above the highest feed-in "
+            "tariff, {lowest}, and below the lowest retail price without the network fee, "
+            "{highest}. Bring the windows' prices closer together.",
+            lowest=Decimal(cents_text(lowest)),
+            highest=Decimal(cents_text(highest)),
+        )
+        yield Problem("time_of_day", text)
+
+
+def _list_prices(terms: MarketTerms) -> Iterator[tuple[str, str, int]]:
+    """Yield the times, the name and the amount of each price; a standing price has no times."""
+    for key, field in PRICE_FIELDS.items():
+        yield "", key, getattr(terms, field)
+    for window in terms.windows:
+        for key, price_micro in get_window_prices(window).items():
+            yield format_times(window), key, price_micro
+
+
 def warn_of_low_prices(terms: MarketTerms) -> Iterator[str]:
     """Name the prices below one cent, which were probably meant as euros or dollars."""
-    for key, field in _PRICES.items():
-        if 0 < (price_micro := getattr(terms, field)) < MICRO_PER_CENT:
+    for times, key, price_micro in _list_prices(terms):
+        if 0 < price_micro < MICRO_PER_CENT:
+            price = f"{times} {key}={cents_text(price_micro)}".lstrip()
             yield (
-                f"{key}={cents_text(price_micro)} is less than one cent per kWh; for "
+                f"{price} is less than one cent per kWh; for "
                 f"{cents_text(100 * price_micro)} cents, set {key}={cents_text(100 * price_micro)}"
             )
 
@@ -157,32 +211,42 @@ def check_new_terms(
     """
     first_day, last_change = (date.fromisoformat(item.first_day) for item in (new, previous))
     old, planned = _list_amounts(previous, market), _list_amounts(replaced, market)
-    for key, value in _list_amounts(new, market).items():
-        if key in old:
-            subject = verbatim(key).in_browser(LABELS.get(key, verbatim(key)))
-            yield from check_size(subject, first_day, value, old[key], planned.get(key))
+    for (times, key), value in _list_amounts(new, market).items():
+        if ("", key) not in old:
+            continue
+        subject = verbatim(key).in_browser(LABELS.get(key, verbatim(key)))
+        if times:
+            subject = join_messages(", ", subject, times)
+        # A new window is compared with the standing price.
+        before, replaces = (item.get((times, key), item.get(("", key))) for item in (old, planned))
+        yield from check_size(subject, first_day, value, before or Decimal(0), replaces)
     yield from check_start(Message("Market terms"), first_day, today, last_change)
 
 
-def _list_amounts(terms: MarketTerms, market: Market) -> dict[str, Decimal]:
-    """Return the terms that are plain numbers, except for a deadline, which costs no money."""
-    return {
-        key: Decimal(text)
-        for key, text in format_terms(terms, market).items()
-        if re.fullmatch(r"-?[0-9]+(\.[0-9]+)?", text) and key != "correction_days"
+def _list_amounts(terms: MarketTerms, market: Market) -> dict[tuple[str, str], Decimal]:
+    """Return the prices and the emission factor, by their times and their name."""
+    amounts = {
+        (times, key): Decimal(cents_text(price)) for times, key, price in _list_prices(terms)
     }
+    if carbon := format_terms(terms, market).get("carbon"):
+        amounts["", "carbon"] = Decimal(carbon)
+    return amounts
 
 
 def _change(
     terms: MarketTerms, key: str, text: str, market: Market, max_price_cents: float
 ) -> MarketTerms:
-    if key in _PRICES:
-        number = text.replace(",", ".")
-        if not re.fullmatch(r"[0-9]+(\.[0-9]{1,4})?", number) or float(number) > max_price_cents:
-            raise ValueError(
-                f"invalid price; give 0 to {max_price_cents:g} cents per kWh, such as 12.5"
-            )
-        return replace(terms, **{_PRICES[key]: int(Decimal(number) * MICRO_PER_CENT)})
+    if key in PRICE_FIELDS:
+        return replace(terms, **{PRICE_FIELDS[key]: parse_price_micro(text, max_price_cents)})
+    if key == "time_of_day":
+        first_day = date.fromisoformat(terms.first_day)
+        time_of_day = parse_time_of_day(text, terms.time_zone, first_day, max_price_cents)
+        check_fit(time_of_day, market.slot_length_s)
+        return terms.extend(time_of_day=time_of_day)
+    if key == "supplier_prices":
+        if text not in _SUPPLIER_PRICES:
+            raise ValueError(f"unknown choice; give one of: {', '.join(_SUPPLIER_PRICES)}")
+        return terms.extend(binds_own_prices=_SUPPLIER_PRICES[text])
     if key in _DURATIONS and (times := terms.timetable) is not None:
         if key != "wait":
             times = replace(times, **{_DURATIONS[key]: _parse_duration_s(text)})
@@ -252,7 +316,7 @@ def format_terms(terms: MarketTerms, market: Market | None = None) -> dict[str, 
     Args:
         market: their market, which has the grid's emission factor until a term changes it.
     """
-    values = {key: cents_text(getattr(terms, field)) for key, field in _PRICES.items()}
+    values = {key: cents_text(getattr(terms, field)) for key, field in PRICE_FIELDS.items()}
     if terms.timetable is not None:
         for key, field in _DURATIONS.items():
             seconds = getattr(terms.timetable, field)
@@ -268,4 +332,15 @@ def format_terms(terms: MarketTerms, market: Market | None = None) -> dict[str, 
         mg_per_kwh = market.carbon.supplier_mg_per_kwh
     if mg_per_kwh is not None:
         values["carbon"] = str(Decimal(mg_per_kwh) / _MG_PER_G)
+    values["supplier_prices"] = "own" if terms.binds_own_prices else "common"
+    values["time_of_day"] = format_time_of_day(terms.time_of_day)
+    # Voters must see a proposed clock that moves the windows, and the office an outdated one.
+    clock = terms.time_of_day.clock if terms.time_of_day else None
+    if clock and not is_clock_of(clock, terms.time_zone, date.fromisoformat(terms.first_day)):
+        values["clock"] = f"not that of {terms.time_zone}, so set time_of_day again: {clock}"
     return values
+
+
+def join_terms(values: Mapping[str, str]) -> str:
+    """Return terms as the arguments of a command."""
+    return " ".join(f"{key}={shlex.quote(text)}" for key, text in values.items())

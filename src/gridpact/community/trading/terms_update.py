@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.community.trading.terms import change_terms, format_terms
+from gridpact.community.trading.terms import EXTENSION_KEYS, change_terms, format_terms
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.transaction_types import rules_of
@@ -78,6 +78,7 @@ def revise_terms(
     start_s = midnight_s(day, parse_zone(history.terms[0].time_zone))
     before = history.at(start_s)
     later = [terms for terms in history.terms if terms.start_s > start_s]
+    extending = ", ".join(key for key in EXTENSION_KEYS if key in changes)
     revised = []
     # The ledger drops all terms from the day of new ones, so the later ones are sent again.
     for terms in (replace(before, first_day=day.isoformat(), start_s=start_s), *later):
@@ -87,7 +88,7 @@ def revise_terms(
     if revised[0].follows_scarcity and not before.follows_scarcity:
         _require_rules(view, SCARCITY_SINCE, "quotes=scarcity")
     if revised[0].is_extended:
-        _require_rules(view, EXTENSION_SINCE, "carbon")
+        _require_rules(view, EXTENSION_SINCE, extending)
     return revised
 
 

@@ -9,7 +9,7 @@ from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules import genesis as now
 from gridpact.ledger.rules.fulfilment import FULFILMENT_SINCE
 from gridpact.ledger.rules.genesis import Rehearsal, Seat, Succession, list_seat_problems
-from gridpact.ledger.rules.terms import MarketTerms, ReadingSource
+from gridpact.ledger.rules.terms import EXTENSION_SINCE, MarketTerms, ReadingSource
 from gridpact.ledger.rules.terms_changes import list_terms_problems
 from gridpact.ledger.rules.witness import VALIDATORS_MIN, list_first_witnesses
 
@@ -67,7 +67,11 @@ def list_problems(genesis: now.Genesis) -> list[str]:
             continue
         market = markets.pop(terms.market)
         texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
-        if terms.is_extended:
-            texts.append("a genesis file has no extension; give the grid's factor under carbon")
+        # Earlier releases check app_version first, and so never try to decode an extension.
+        if terms.is_extended and genesis.app_version < EXTENSION_SINCE:
+            texts.append(
+                f"supplier_prices=own, time_of_day and carbon need version {EXTENSION_SINCE} of "
+                "the rules; leave them out, or upgrade the rules first"
+            )
         problems += [f"terms of {terms.market}: {text}" for text in texts]
     return problems

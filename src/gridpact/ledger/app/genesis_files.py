@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from functools import cache
-from typing import Any, get_args, get_origin
+from typing import Annotated, Any, get_args, get_origin
 
 import msgspec
 
@@ -157,7 +157,7 @@ def _to_json_value(value: object) -> object:
     if isinstance(value, Wire):
         fields = type(value).__struct_fields__
         return {field: _to_json_value(getattr(value, field)) for field in fields}
-    if isinstance(value, list):
+    if isinstance(value, list | tuple):
         return [_to_json_value(item) for item in value]
     return value.hex() if isinstance(value, bytes) else value
 
@@ -193,8 +193,10 @@ def _item(value: object, kind: Any) -> object:
     """Convert a JSON value to the representation that a struct field expects."""
     if value is None:
         return None
+    if get_origin(kind) is Annotated and get_origin(get_args(kind)[0]) is tuple:
+        kind = get_args(kind)[0]
     structs = [candidate for candidate in (kind, *get_args(kind)) if _is_struct(candidate)]
-    if get_origin(kind) is list and structs and isinstance(value, list):
+    if get_origin(kind) in {list, tuple} and structs and isinstance(value, list):
         return [_fields(item, structs[0]) for item in value]
     is_name = isinstance(value, str) and Name in get_args(kind)  # such as the terms' region
     if structs and not is_name:

@@ -81,6 +81,8 @@ def _last_length_s(market: Market, body: SetTariff | SetDayTariff) -> int:
 def apply_set_tariff(claimed: DeferredContext, body: SetTariff | SetDayTariff, _: None) -> Verdict:
     """Put the prices in force for slots that have not opened.
 
+    The standing prices of the day's terms bring the terms' windows with them.
+
     Rejections: TARIFF_WRONG, SLOTS_OVERLAP, and in a real market RANGE_WRONG if the billing day is
     no date or the slots do not fit the schedule, and PROPOSAL_REQUIRED if there are several
     validators and the prices differ from the terms.
@@ -105,8 +107,9 @@ def apply_set_tariff(claimed: DeferredContext, body: SetTariff | SetDayTariff, _
     if is_real_market(draft, body.market) and not is_billing_day(day):
         return Verdict.RANGE_WRONG
     terms, is_governed = get_terms_on(draft, body.market, day), needs_proposal(rules, draft)
+    is_agreed = terms is not None and body.tariff == terms.build_tariff(day)
     # Otherwise the price authority could change the agreed prices without a proposal.
-    if is_governed and terms is not None and body.tariff != terms.build_tariff(day):
+    if is_governed and terms is not None and not is_agreed:
         return Verdict.PROPOSAL_REQUIRED
     min_length_s = DAY_MIN_S if is_governed else 0
     if not schedule_tariff(draft, body.market, day, starts, end_s, min_length_s, claimed.time_s):
@@ -114,8 +117,11 @@ def apply_set_tariff(claimed: DeferredContext, body: SetTariff | SetDayTariff, _
     network = network_account(body.tariff.region)
     if draft.entry(network) is None:
         draft.put(network, Account(int(AccountMode.POSTPAID), Account.NO_LIMIT, 0, 0))
+    # If windows had transactions of their own, the price authority could leave them out.
+    windows = terms.time_of_day if terms is not None and is_agreed else None
     for start_s in starts:
-        draft.put(tariff_key(body.market, start_s), body.tariff)
+        tariff = windows.apply(body.tariff, start_s) if windows else body.tariff
+        draft.put(tariff_key(body.market, start_s), tariff)
     if calendar is not None:
         draft.put(calendar_key(body.market), calendar)
     return Verdict.ACCEPTED

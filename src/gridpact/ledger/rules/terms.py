@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from gridpact.core.codec import Name, Natural, Quantity, SignedQuantity, Text, Wire, WireType
 from gridpact.core.model import SlotTariff
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.rules.time_of_day import TimeOfDay
+from gridpact.ledger.rules.time_of_day import TimeOfDay, Window
 
 Duration = Annotated[int, Meta(ge=0, le=31 * SECONDS_PER_DAY)]
 Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
@@ -163,6 +163,11 @@ class MarketTerms(Wire, frozen=True):
         """The price windows, or None if the standing prices apply at all hours."""
         return self.extension.time_of_day
 
+    @property
+    def windows(self) -> tuple[Window, ...]:
+        """The windows of `time_of_day`."""
+        return self.time_of_day.windows if self.time_of_day else ()
+
     def extend(self, **values: int | TimeOfDay | None) -> MarketTerms:
         """Return the terms with other values of `extension`, in the released form if possible."""
         extension = replace(self.extension, **values)
@@ -194,8 +199,7 @@ class MarketTerms(Wire, frozen=True):
     def list_tariffs(self) -> list[SlotTariff]:
         """Return the standing prices and those of each window, as tariffs of the first day."""
         tariff = self.build_tariff(self.first_day)
-        windows = self.time_of_day.windows if self.time_of_day else ()
-        return [tariff, *(window.apply(tariff) for window in windows)]
+        return [tariff, *(window.apply(tariff) for window in self.windows)]
 
 
 class TermsHistory(Wire, frozen=True):

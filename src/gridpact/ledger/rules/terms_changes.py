@@ -57,11 +57,14 @@ def list_terms_problems(terms: MarketTerms, market: Market, mechanism: Mechanism
     problems = []
     if not is_billing_day(terms.first_day):
         problems.append(f"first_day is {terms.first_day}, which is not a date; correct it")
-    if not (leaves_room(terms.build_tariff(terms.first_day)) or mechanism.any_tariff(market)):
-        problems.append(
-            f"the retail price {terms.retail_micro_per_kwh} does not exceed the feed-in price plus "
-            "the network fee; raise it, or settle the market by meter"
-        )
+    problems += [
+        f"the retail price {tariff.retail_micro_per_kwh} does not exceed the feed-in price plus "
+        "the network fee; raise it, or settle the market by meter"
+        for tariff in terms.list_tariffs()
+        if not (leaves_room(tariff) or mechanism.any_tariff(market))
+    ]
+    if not all(window.fits(market.slot_length_s) for window in terms.windows):
+        problems.append("a price window begins or ends within a slot; change its hours")
     if terms.extension.grid_mg_per_kwh is not None and market.carbon is None:
         problems.append("the market does not account for carbon; leave out the grid's factor")
     if terms.timetable is not None:

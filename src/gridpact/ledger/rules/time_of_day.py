@@ -83,6 +83,10 @@ class Window(Wire, frozen=True):
             return self.start_s <= clock_s < self.end_s
         return not self.end_s <= clock_s < self.start_s
 
+    def fits(self, slot_length_s: int) -> bool:
+        """Return whether the window begins and ends with a slot."""
+        return not (self.start_s % slot_length_s or self.end_s % slot_length_s)
+
     def apply(self, tariff: SlotTariff) -> SlotTariff:
         """Return a tariff with the prices that this window has."""
         retail = self.retail_micro_per_kwh

@@ -214,12 +214,12 @@ def _edit_top_level(text: str, changes: dict[str, object]) -> str:
 def _build_successor(
     office: Office, founding: Founding, files: Path, *, keeps_market: bool
 ) -> Genesis:
-    genesis = build_genesis(files, founding, office.settings, office.public_key)
+    rules = office.rules_version if office.has_partners else None  # Partners keep their rules.
+    genesis = build_genesis(files, founding, office.settings, office.public_key, rules)
     old, market = office.market, genesis.markets[0]
     if keeps_market:
         rehearsal = genesis.rehearsal and replace(genesis.rehearsal, start_s=office.now_s())
-        # The imported history of the terms brings any extension back.
-        first_terms = [terms.remove_extension() for terms in office.terms.terms[:1]]
+        first_terms = office.terms.terms[:1]
         genesis = replace(genesis, terms=first_terms or genesis.terms, rehearsal=rehearsal)
     if old.mechanism == market.mechanism and not founding.rules:
         market = replace(market, rules=old.rules, scores=old.scores or market.scores)

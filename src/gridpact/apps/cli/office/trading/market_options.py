@@ -262,7 +262,7 @@ def _parse_speed(text: str | None) -> int | None:
 
 def describe_market(genesis: Genesis) -> Iterator[str]:
     """Describe a new market and its terms; nothing if members do not trade."""
-    from gridpact.community.trading.terms import format_terms, warn_of_low_prices
+    from gridpact.community.trading.terms import format_terms, join_terms, warn_of_low_prices
 
     market, terms = genesis.markets[0], genesis.terms[0]
     if not terms.has_trading:
@@ -270,7 +270,7 @@ def describe_market(genesis: Genesis) -> Iterator[str]:
     kind = "market" if genesis.rehearsal is None else "rehearsal"
     minutes = market.slot_length_s // 60
     yield f"{market.mechanism} {kind} from {terms.first_day}, in slots of {minutes} min"
-    yield "terms: " + " ".join(f"{key}={value}" for key, value in format_terms(terms).items())
+    yield f"terms: {join_terms(format_terms(terms))}"
     yield "prices are in cents per kWh"
     yield from (f"! {warning}" for warning in warn_of_low_prices(terms))
     if market.carbon is not None:

@@ -31,7 +31,9 @@ def terms(
             metavar="[KEY=VALUE]...",
             help="retail, feed_in and network_fee in cents per kWh; opening, gate, clearing and "
             "wait as durations such as 15min, or wait=files; readings (files or devices); "
-            "correction_days; quotes (scarcity or limits); carbon, the grid's g of CO2 per kWh.",
+            "correction_days; quotes (scarcity or limits); carbon, the grid's g of CO2 per kWh; "
+            "supplier_prices (own or common); time_of_day, such as '17:00-21:00 mon-fri "
+            "retail=42', or none.",
         ),
     ] = None,
     first_day: Annotated[
@@ -98,14 +100,14 @@ def _encode_terms(history: Sequence[MarketTerms], market: Market) -> list[dict[s
 
 
 def _print_terms(history: Sequence[MarketTerms], market: Market) -> None:
-    from gridpact.community.trading.terms import format_terms
+    from gridpact.community.trading.terms import format_terms, join_terms
 
     previous: dict[str, str] = {}
     for dated in history:
         values = format_terms(dated, market)
-        changed = [f"{name}={text}" for name, text in values.items() if previous.get(name) != text]
+        changed = {name: text for name, text in values.items() if previous.get(name) != text}
         if changed:
-            typer.echo(f"from {dated.first_day}: {' '.join(changed)}")
+            typer.echo(f"from {dated.first_day}: {join_terms(changed)}")
         previous = values
     carbon_unit = ", and carbon is in g of CO2 per kWh from the grid" if market.carbon else ""
     typer.echo(f"prices are in cents per kWh{carbon_unit}")
