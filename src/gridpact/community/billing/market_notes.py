@@ -6,14 +6,13 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.carbon_sources import read_grid_sources
-from gridpact.core.model import CarbonStatement
 from gridpact.core.model.certificates import DailyUse
 from gridpact.core.text.translation import Energy, Message, Money
 from gridpact.core.units import UG_PER_KG, money_nano
+from gridpact.ledger.carbon.corrections import corrected_carbon_key, read_corrected_carbon
 from gridpact.ledger.carbon.intensities import intensities_key
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.days.trading import PRO_RATA_SINCE
-from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
 
 if TYPE_CHECKING:
@@ -68,7 +67,7 @@ def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[M
     """State the retired certificates and the carbon of a member's consumption, if there are any."""
     names = [day.day.isoformat() for day in days]
     uses = [office.value(use_key(member, name), DailyUse) for name in names]
-    statements = [office.value(carbon_key(member, name), CarbonStatement) for name in names]
+    statements = [read_corrected_carbon(office.view, member, name) for name in names]
     if any(uses):
         covered = [covered_wh(use.used_wh, use.retired_wh) for use in uses if use]
         yield Message(
@@ -90,8 +89,12 @@ def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[M
             )
         traced_days = [name for name, own in zip(names, statements, strict=True) if own]
         yield from _note_grid_sources(office, member, traced_days)
-    if any(uses) and office.rules_version >= PRO_RATA_SINCE:
+    follows_corrections = any(uses) and office.rules_version >= PRO_RATA_SINCE
+    if follows_corrections:
         yield Message("Later corrections and purchases of certificates can change what is retired.")
+    if any(office.entries.get(corrected_carbon_key(member, name)) for name in names):
+        yield Message("The CO2 figures include the corrected readings.")
+    elif follows_corrections:
         if traced:
             yield Message("CO2 was traced with the readings known when each day became final.")
     elif any(uses) or traced:

@@ -20,6 +20,7 @@ from gridpact.ledger.app.day_kinds import DAY_KINDS, DAY_LEAVES
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.archive.handlers import ARCHIVE_KINDS, ARCHIVE_LEAVES
 from gridpact.ledger.carbon import allocation, fuels, intensities, tracing_accuracy, tracing_jobs
+from gridpact.ledger.carbon.corrections import CORRECTED_CARBON_LEAF
 from gridpact.ledger.carbon.days import CARBON_DAY_LEAF
 from gridpact.ledger.certificates.handlers import CERTIFICATE_KINDS
 from gridpact.ledger.certificates.keys import LEAVES as CERTIFICATE_LEAVES
@@ -276,7 +277,7 @@ REGISTER_LEAVES = (
     meters.LEAVES,
     (device_limits.UNIT_LIMITS_LEAF, device_limits.RATING_LEAF),
     (tracing_accuracy.ACCURACY_LEAF,),
-    (FUEL_LEAF, intensities.INTENSITIES_LEAF, CARBON_DAY_LEAF),
+    (FUEL_LEAF, intensities.INTENSITIES_LEAF, CARBON_DAY_LEAF, CORRECTED_CARBON_LEAF),
     money.LEAVES,
     paths.LEAVES,
     (standing_instructions.INSTRUCTIONS_LEAF,),

@@ -9,7 +9,10 @@ PERIOD_NAMESPACES = ("bill", "issued")
 """Archived namespaces with keys `<namespace>/<owner>/<period>`."""
 DAY_NAMESPACES = ("day", "timed-prices", GRID_PRICES, "intensities", "carbon-day")
 """Archived namespaces with keys `<namespace>/<market>/<day>`."""
-TRADING_DAY_NAMESPACES = ("bill", "credit", "carbon", "measured", "certificates", "use", "zone-day")
+TRADING_DAY_NAMESPACES = (
+    *("bill", "credit", "carbon", "corrected-carbon"),
+    *("measured", "certificates", "use", "zone-day"),
+)
 """Archived namespaces with keys `<namespace>/<owner or zone>/<day>`."""
 SLOT_NAMESPACES = ("slot", "shared", "slot-carbon", "lapse", "call", "proposal", "outcome")
 """Archived namespaces with keys `<namespace>/<market>/<start>`."""

@@ -33,6 +33,7 @@ from gridpact.ledger.billing.lines import (
     sum_goods_lines,
     sum_other_lines,
 )
+from gridpact.ledger.carbon.corrections import CORRECTIONS_SINCE, correct_carbon
 from gridpact.ledger.certificates.restatement import restate
 from gridpact.ledger.certificates.restatement_plan import plan_restatement
 from gridpact.ledger.certificates.unbacked_sales import refund_unbacked_sales
@@ -93,7 +94,8 @@ def bill_day(call: Call, body: BillDay, _: None) -> Verdict:
 def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
     """Put a day on the period's bills, or only its corrections if it was billed before.
 
-    From rules 7, it also makes the day's certificates match the readings that are billed.
+    From rules 7, it also makes the day's certificates match the readings that are billed, and
+    from rules 10 the members' carbon too.
 
     Rejections: DAY_ENDED, DAY_NOT_FINAL, READINGS_UNCONFIRMED, DAY_UNBALANCED if the members'
     records contradict the slots' totals, BILL_ISSUED, OVERFLOW.
@@ -125,6 +127,8 @@ def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
     verdict = _post_billing(draft, market, body, readings, divided, version)
     if verdict == Verdict.ACCEPTED:
         refund_unbacked_sales(claimed.rules, draft, body.market, body.day)
+        if version >= CORRECTIONS_SINCE and market.carbon is not None:
+            correct_carbon(draft, market, body.day, starts_s, divided)
         follow_billed_day(claimed, body.market, body.day, counted)
         record_provenance(draft, body.period, provenance)
         note_billed_feed_in(claimed, body.market, body.day, divided.corrected)

@@ -50,7 +50,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("allowance-plan", "allowance-scheme", "allowance-cycle", "allowance-statement"),
     *("allowances", "allowance-corrections"),
     *("goods-orders", "goods-books", "goods-trades", "goods-turnover", "goods-day"),
-    *("composite", "backing", "fuel", "intensities", "carbon-day"),
+    *("composite", "backing", "fuel", "intensities", "carbon-day", "corrected-carbon"),
     *("own-prices", "own-price-day", "allocated-slots"),
     *("grid-rules", "grid-limits", "grid-check"),
 }

@@ -49,7 +49,7 @@ _WHILE_PAUSED = frozenset((Kind.VOTE, Kind.CONFIRM_MOVE, Kind.CANCEL_MOVE))
 
 _NAMESPACES_SINCE = {
     GRID_PRICES: GRID_PRICES_SINCE,
-    **dict.fromkeys(("fuel", "intensities", "carbon-day"), FUELS_SINCE),
+    **dict.fromkeys(("fuel", "intensities", "carbon-day", "corrected-carbon"), FUELS_SINCE),
     **dict.fromkeys(("own-prices", "own-price-day", "allocated-slots"), OWN_PRICES_SINCE),
 }
 """First rules version of the namespaces that are younger than the import."""

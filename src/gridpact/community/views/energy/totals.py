@@ -14,8 +14,9 @@ from gridpact.community.views.energy.savings import gain_nano
 from gridpact.community.views.energy.types import MeteredEnergy, Totals, add_totals
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
-from gridpact.core.model import BillLine, CarbonStatement, LineKind, SlotState
+from gridpact.core.model import BillLine, LineKind, SlotState
 from gridpact.core.units import money_nano
+from gridpact.ledger.carbon.corrections import read_corrected_carbon
 from gridpact.ledger.carbon.days import get_carbon_day
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.rules.keys import slot_key
@@ -61,17 +62,16 @@ def compute_totals(
     office: OfficeTerms | None,
 ) -> dict[str, Totals]:
     """Return each member's totals; `table` is None for a day that is shared by a key."""
-    carbon = source.market.carbon
+    has_carbon = source.market.carbon is not None and table is not None
     mg_per_kwh = office.settings.grid_co2_mg_per_kwh if office else None
     if mg_per_kwh is None:
         mg_per_kwh = _read_grid_mg_per_kwh(source)
-    statements = source.read_daily("carbon", CarbonStatement) if carbon and table else {}
     totals = {}
     for member, (import_wh, export_wh, lines, is_estimated) in results.items():
         bought_wh, sold_wh, paid_nano, earned_nano = sum_exchanges(lines)
         grid_nano = [sum(line.amount_nano for line in lines if line.kind == kind) for kind in _GRID]
         balance_nano = sum(line.amount_nano for line in lines)
-        statement = statements.get(member)
+        statement = read_corrected_carbon(source.view, member, source.day) if has_carbon else None
         if office is not None:
             saved_nano = _compute_gain_nano(lines, office, member)
         elif table is not None:
