@@ -1,9 +1,14 @@
 """The transaction of a member's own prices, with its golden cases."""
 
 from msgspec.structs import replace
-from tests.support.ledger_harness import AUDITOR, LENGTH_S, MARKET, SLOT
+from tests.support.ledger_harness import AUDITOR, DAY, LENGTH_S, MARKET, SLOT
+from tests.support.real_market import RealBench
+from tests.support.timetables import TERMS
 
+from gridpact.ledger.days.corrections import divide_day
+from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.own_tariffs import AllocatedSlots
+from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.own_prices import OwnPriceDay, OwnPriceRun, OwnPrices, SetOwnPrices
 from gridpact.ledger.rules.time_of_day import LocalClock, TimeOfDay, Window
@@ -23,6 +28,25 @@ def send_own_prices(bench, member, retail=None, feed_in=None, windows=(), series
     time_of_day = TimeOfDay(UTC_CLOCK, tuple(windows)) if windows else None
     prices = OwnPrices(retail, feed_in, time_of_day, tuple(series))
     bench.accept(bench.write(member, Kind.OWN_PRICES, SetOwnPrices(MARKET), prices))
+
+
+class OwnPriceBench(RealBench):
+    """A real market whose members record their own prices before its day opens."""
+
+    def __init__(self, *members, prices, binds=1, **options):
+        """`prices` has the further arguments of `send_own_prices`, by member."""
+        self.prices = prices
+        super().__init__(*members, region=TERMS.extend(binds_own_prices=binds).region, **options)
+
+    def open(self, **options):
+        for member, arguments in self.prices.items():
+            send_own_prices(self, member, *arguments)
+        super().open(**options)
+
+    def divide(self):
+        """Return the day's energy and money by member and slot, as settled and as corrected."""
+        prices = self.value(day_prices_key(MARKET, DAY), DayPrices)
+        return divide_day(self.view, self.market, DayReadings.read(self.view, MARKET, prices))
 
 
 def list_rows(make, odd):
