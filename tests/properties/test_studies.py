@@ -20,6 +20,8 @@ from gridpact.core.model import (
     Quoting,
     Settlement,
     SlotPrices,
+    Tariff,
+    TariffWindow,
     TieRule,
 )
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference
@@ -156,6 +158,23 @@ def test_every_bill_and_figure_equals_that_of_the_engine_memory(
             replace(draw_scenario(seed, slot_lengths_s), version=version), tmp_path
         )
     assert set(cases) == CASES
+
+
+def draw_tariff(rng):
+    """Draw own prices inside and outside the band, of which the evening has others."""
+    usual, evening = ((rng.randint(0, 350_000), rng.randint(-20_000, 200_000)) for _ in range(2))
+    window = TariffWindow(frozenset(range(7)), 12 * 60, 24 * 60, *evening)
+    inherited = rng.choice(((), (), ("retail",), ("feed_in",)))
+    return Tariff("", *usual, 0, rng.choice(((), (window,))), inherited=inherited)
+
+
+@searches.cases("seeds", [range(6)], [range(6, 40)])
+def test_both_paths_agree_if_members_have_tariffs_of_their_own(seeds, tmp_path):
+    for seed in seeds:
+        scenario, rng = draw_scenario(seed, (3 * 3600, 4 * 3600)), Random(seed)
+        first, *others = scenario.members
+        members = (first, *(replace(member, tariff=draw_tariff(rng)) for member in others))
+        compare_paths(replace(scenario, members=members), tmp_path)
 
 
 @pytest.mark.parametrize(

@@ -91,6 +91,7 @@ def compare_markets(
         refused={name: refused[name] for name in (TARIFFS, *MARKETS) if name in refused},
         shading=shading if any(day.shading_gain_nano is not None for day in days) else "",
         settled_for=base.mechanism if _has_own_settings(base) else "",
+        own_tariffs=sum(member.tariff is not None for member in base.members),
     )
 
 

@@ -16,6 +16,7 @@ from gridpact.core.model.assets import (
 from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.model.devices import HeatPump, Trips
 from gridpact.core.model.preferences import NO_PREFERENCE, Preference
+from gridpact.core.model.tariffs import Tariff
 
 METER_SUFFIX = ".meter"
 
@@ -177,6 +178,8 @@ class Member:
     """The member's area and preferred sellers."""
     group: str = ""
     """Name under which sweeps report the member together with others; empty for none."""
+    tariff: Tariff | None = None
+    """Prices of the member's own supplier; None if it has the scenario's tariff."""
 
     @property
     def meter_id(self) -> str:

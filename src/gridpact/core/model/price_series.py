@@ -26,8 +26,10 @@ class PriceSeries:
     factor: float = 1.0
     """The factor that the prices include; used only for warnings."""
     notes: FileNotes = field(default=NO_NOTES, repr=False, compare=False)
+    table: str = "tariff"
+    """Dotted name of its tariff in a scenario file."""
 
     @property
     def key(self) -> str:
         """Dotted name of the series in a scenario file."""
-        return f"tariff.{self.price}_series"
+        return f"{self.table}.{self.price}_series"

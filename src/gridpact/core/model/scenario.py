@@ -44,6 +44,10 @@ from gridpact.core.model.profiles import (  # noqa: F401 - released under this m
     SlotPrices,
 )
 from gridpact.core.model.routes import RoutingMethod
+from gridpact.core.model.tariffs import (  # noqa: F401 - released under this module
+    Tariff,
+    TariffWindow,
+)
 
 OPERATOR = "operator"
 """Party id of the operator in simulated runs."""
@@ -89,42 +93,6 @@ class FeePayer(IntEnum):
     SELLER = 3
     SHARED = 4
     """Buyer and seller each pay half; the buyer pays the remainder of an odd fee per kWh."""
-
-
-@dataclass(frozen=True, slots=True)
-class TariffWindow:
-    """Time-of-use window with its own prices; the last matching window applies."""
-
-    days: frozenset[int]
-    """Weekdays on which it applies, Monday 0 to Sunday 6, in the scenario's time zone."""
-    from_minute: int
-    """First minute of the day, 0..1439."""
-    to_minute: int
-    """Exclusive end minute, 1..1440; if not above from_minute, the window spans midnight."""
-    retail_micro_per_kwh: int
-    feed_in_micro_per_kwh: int
-
-
-@dataclass(frozen=True, slots=True)
-class Tariff:
-    """Prices outside the market: retail price, feed-in tariff and network fee."""
-
-    region: str
-    """Name of the network region whose account receives the network fee."""
-    retail_micro_per_kwh: int
-    """Import price including network charges; applies outside all windows."""
-    feed_in_micro_per_kwh: int
-    """Export price; applies outside all windows."""
-    network_fee_micro_per_kwh: int
-    """Network fee on energy that is traded between members."""
-    windows: tuple[TariffWindow, ...]
-    series: tuple[PriceSeries, ...] = ()
-    """Time series that replace some of the three prices, also in the windows."""
-
-    @property
-    def sources(self) -> tuple[str, ...]:
-        """Name and SHA-256 of each price file."""
-        return tuple(dict.fromkeys(source for series in self.series for source in series.sources))
 
 
 class Forecasting(IntEnum):
@@ -269,6 +237,16 @@ class Scenario:
     """Outdoor temperature for heat pumps; None uses the default year."""
     version: int = 1
     """Version of the scenario. From 2 on, it is settled by the rules of a real community."""
+
+    @property
+    def own_tariffs(self) -> tuple[Tariff, ...]:
+        """The distinct tariffs that participants have with suppliers of their own."""
+        return tuple(dict.fromkeys(member.tariff for member in self.members if member.tariff))
+
+    @property
+    def price_series(self) -> tuple[PriceSeries, ...]:
+        """The time series of the scenario's tariff, and those of participants' tariffs."""
+        return tuple(s for tariff in (self.tariff, *self.own_tariffs) for s in tariff.series)
 
     @property
     def has_fuels(self) -> bool:

@@ -10,6 +10,7 @@ from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from types import MappingProxyType
 from typing import NamedTuple
 
 import msgspec
@@ -28,6 +29,7 @@ from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Sale, Step, Steps
 from gridpact.ledger.rules.keys import shared_key
+from gridpact.ledger.rules.own_prices import read_own_tariffs
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.preferences import standings
 from gridpact.ledger.rules.slots import advance, archive_slot, readings_of
@@ -161,13 +163,22 @@ class MeteredMarket(MeteredSettlement):
     ) -> tuple[dict[str, list[BillLine]], SharedEnergy]:
         """Return each member's bill lines for shared and grid energy, and the slot's totals."""
         division = self.divide(draft, market, start_s, slot, readings)
-        return add_grid_lines(division, start_s, slot.tariff, readings)
+        own_tariffs = read_own_tariffs(draft, market.market, start_s, slot.tariff)
+        return add_grid_lines(division, start_s, slot.tariff, readings, own_tariffs)
 
 
 def add_grid_lines(
-    division: Division, start_s: int, tariff: SlotTariff, readings: Readings
+    division: Division,
+    start_s: int,
+    tariff: SlotTariff,
+    readings: Readings,
+    own_tariffs: Mapping[str, SlotTariff] = MappingProxyType({}),
 ) -> tuple[dict[str, list[BillLine]], SharedEnergy]:
-    """Return each member's lines including its grid import and export, and the public totals."""
+    """Return each member's lines including its grid import and export, and the public totals.
+
+    Args:
+        own_tariffs: the members of a simulation whose grid energy has other prices than `tariff`.
+    """
     lines: dict[str, list[BillLine]] = {}
     surplus_wh = need_wh = shared_wh = turnover_nano = 0
     purchase, sale = LineKind.PURCHASE, LineKind.SALE
@@ -184,7 +195,9 @@ def add_grid_lines(
             elif line.kind == sale:
                 export_wh -= line.energy_wh
         reference = reading_reference(member_readings)
-        grid_lines = with_grid(start_s, reference, import_wh, export_wh, tariff)
+        grid_lines = with_grid(
+            start_s, reference, import_wh, export_wh, own_tariffs.get(owner, tariff)
+        )
         lines[owner] = [*member_lines, *grid_lines]
     return lines, SharedEnergy(
         surplus_wh,

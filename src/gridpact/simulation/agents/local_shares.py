@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, SlotPrices, SlotState
     from gridpact.core.model.assets import Home
     from gridpact.core.quantize import IntArray
+    from gridpact.simulation.scenario.own_tariffs import MemberPrices
 
 OFFSET_MAX_MICRO_PER_KWH = 100
 """Bound on the surcharge that breaks ties: a hundredth of a cent per kWh. It is never billed."""
@@ -63,6 +64,8 @@ class LocalShares:
         self._local_prices: dict[int, int | None] = {}
         self.fees_micro_per_kwh: IntArray = np.zeros(len(scenario.members), np.int64)
         """The fee by location that each member expects on its local purchases."""
+        self.own_prices: MemberPrices | None = None
+        """The members' supplier prices; None if all have the scenario's tariff."""
 
     def record_price(self, index: int, price_micro_per_kwh: int | None) -> None:
         """Record the mean local price of a slot, or None if the slot allows no trade.
@@ -104,17 +107,23 @@ class LocalShares:
         windfall_wh = self._compute_windfalls(rows, columns, targets, forecast_wh)
         outlooks: dict[int, dict[int, SlotOutlook]] = {row: {} for row in rows}
         fees = self.fees_micro_per_kwh.tolist()
+        own_rows = set(self.own_prices.rows if self.own_prices else ())
         no_tiers: tuple[Tier, ...] = ()
         for number, past in enumerate(columns.tolist()):
-            tariff = self._prices[first + number]
-            start_s = self._profiles.slots[first + number].start_s
-            savings, markups = self._expect_margins(first + number, past)
-            retail, feed_in = tariff.retail_micro_per_kwh, tariff.feed_in_micro_per_kwh
+            index = first + number
+            start_s = self._profiles.slots[index].start_s
+            common_margins = self._expect_margins(index, past)
             exporters = self._battery_rows.union(
                 np.flatnonzero(forecast_wh[:, number] > 0).tolist()
             )
             cases = (wh[:, number].tolist() for wh in (windfall_wh, buy_wh, sell_wh))
             for row, owns_wh, shares_wh, sales_wh in zip(rows, *cases, strict=True):
+                tariff = self._prices[index]
+                savings, markups = common_margins
+                if self.own_prices is not None and row in own_rows:
+                    (tariff,) = self.own_prices.adapt_expected(row, index, [tariff])
+                    savings, markups = self._expect_margins(index, past, tariff)
+                retail, feed_in = tariff.retail_micro_per_kwh, tariff.feed_in_micro_per_kwh
                 purchases = sales = no_tiers
                 if any(owns_wh) or (any(savings) and any(shares_wh)):
                     discounts = []
@@ -167,11 +176,13 @@ class LocalShares:
             _share_out(export_wh, import_wh, rows, max(1, len(self._battery_rows & set(rows)))),
         )
 
-    def _expect_margins(self, index: int, past: Sequence[int]) -> tuple[list[int], list[int]]:
+    def _expect_margins(
+        self, index: int, past: Sequence[int], own: SlotPrices | None = None
+    ) -> tuple[list[int], list[int]]:
         """Return a slot's local prices after fees, by the price of each past column.
 
         The first list is a buyer's, relative to the retail price, and the second a seller's,
-        relative to the feed-in price.
+        relative to the feed-in price. `own` has those prices for a member with its own tariff.
         """
         tariff = self._prices[index]
         low, high = price_limits(self._payer, tariff)
@@ -184,6 +195,9 @@ class LocalShares:
             else low + (high - low) * self._find_position_ppm(column) // PPM
             for column in past
         ]
+        if own is not None:  # It trades only where that beats its supplier.
+            low, high = price_limits(self._payer, own)
+            return [min(0, p - high) for p in prices], [max(0, p - low) for p in prices]
         return [price - high for price in prices], [price - low for price in prices]
 
     def _find_position_ppm(self, column: int) -> int:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Member, Slot, SlotPrices
     from gridpact.core.quantize import IntArray
+    from gridpact.simulation.scenario.own_tariffs import SupplierPrices
 
 _TAG = b"gridpact/quote/v1"
 SHADE_STEPS_PER_PERCENT = 10_000
@@ -89,13 +90,20 @@ class QuoteStrategies:
             self._learned[row] = (shades or {}).get(names[row], initial)
 
     def quote(
-        self, net_wh: IntArray, prices: SlotPrices, slot: Slot, *, only_to_match: bool = False
+        self,
+        net_wh: IntArray,
+        prices: SlotPrices,
+        slot: Slot,
+        *,
+        only_to_match: bool = False,
+        suppliers: SupplierPrices | None = None,
     ) -> QuoteColumns:
         """Return the quotes for each member's net energy, which is positive for a surplus.
 
         Args:
             only_to_match: whether the quotes are matched and never recorded. If they are all on one
                 side, nothing can trade, and they quote their limits without drawing any numbers.
+            suppliers: the members' own prices, which tighten their limits.
         """
         lowest, buyer_limit = price_limits(self._payer, prices)
         seller_limit = max(0, lowest)
@@ -107,14 +115,22 @@ class QuoteStrategies:
                 f"expected a net energy for each of {len(self._ids)} members, got {len(net_wh)}"
             )
         is_quoting, fees = net_wh != 0, self.fees_micro_per_kwh
+        margins = fees  # by how much each member's limit lies inside its end of the band
+        if fees is not None:
+            margins = fees * (net_wh < 0)
+        if suppliers is not None:
+            own_lowest, own_highest = suppliers.compute_limits(self._payer, prices)
+            inside = np.where(net_wh > 0, own_lowest - seller_limit, buyer_limit - own_highest)
+            is_quoting &= inside <= band
+            margins = np.maximum(inside if margins is None else inside + margins, 0)
         # Staying out avoids no fee on shared energy, while the lowest bid can lower its price.
-        if fees is not None and not self.shares_unmatched:
-            is_quoting &= (net_wh > 0) | (fees < band)
+        if fees is not None and margins is not None and not self.shares_unmatched:
+            is_quoting &= (net_wh > 0) | (margins < band)
         rows = self._by_id[is_quoting[self._by_id]]
         energy_wh = net_wh[rows]
         selling = energy_wh > 0
-        bands = band if fees is None else np.where(selling, band, np.maximum(band - fees[rows], 0))
-        limits = seller_limit + bands * ~selling
+        bands = band if margins is None else np.maximum(band - margins[rows], 0)
+        limits = np.where(selling, buyer_limit - bands, seller_limit + bands)
         opens_ms = (slot.start_s - slot.length_s) * MS_PER_S
         # Plug-ins may keep state, so they are called in every slot.
         if only_to_match and not self._has_plugins and np.count_nonzero(selling) in (0, len(rows)):
@@ -203,7 +219,7 @@ def _adapt_shades(
     return np.minimum(adapted, max_percent * SHADE_STEPS_PER_PERCENT, out=adapted)
 
 
-def quotes(
+def quotes(  # noqa: PLR0913 - the last four are optional
     members: Sequence[Member],
     net_wh: Iterable[int],
     prices: SlotPrices,
@@ -213,6 +229,7 @@ def quotes(
     payer: FeePayer = FeePayer.BUYER,
     *,
     fees_micro_per_kwh: IntArray | None = None,
+    suppliers: SupplierPrices | None = None,
 ) -> list[PlacedOrder]:
     """Return the quotes of all members for one slot, sorted by participant id.
 
@@ -232,11 +249,13 @@ def quotes(
             missing member starts at `first_shade`.
         fees_micro_per_kwh: each member's expected fee by location, which lowers its limit as a
             buyer. It does not bid if that leaves no band.
+        suppliers: the members' own prices, where they are not those of `prices`. A member does not
+            quote if its supplier beats the whole band.
     """
     energies_wh = np.array([int(energy_wh) for energy_wh in net_wh], np.int64)
     strategies = QuoteStrategies(members, seed, payer, shades)
     strategies.fees_micro_per_kwh = fees_micro_per_kwh
-    return strategies.quote(energies_wh, prices, slot).list_orders(members)
+    return strategies.quote(energies_wh, prices, slot, suppliers=suppliers).list_orders(members)
 
 
 def _count_choices(member: Member) -> int:

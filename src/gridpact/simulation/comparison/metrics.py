@@ -18,6 +18,7 @@ from gridpact.simulation.reports.export.columns import DELIVERED_WH
 from gridpact.simulation.reports.export.tables import START
 from gridpact.simulation.reports.physics import CarbonTotals, sum_in_order
 from gridpact.simulation.reports.timeline import Timeline, build_timeline
+from gridpact.simulation.reports.winners import change_of
 from gridpact.simulation.runner.baseline import describe_netting
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ UNEQUAL_TERMS = (
 """Explanation for comparisons and sweeps whose markets have different baselines."""
 TARIFFS = "tariffs"
 """Name of the baseline, which has the feed-in and retail tariffs and no market."""
+SHARING = "sharing"
+"""The market without prices, against which the others show what they add."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +114,12 @@ class MarketDay:
         return min(sorted(self.gains_nano.items()), key=lambda item: item[1], default=("", 0))
 
     @property
+    def losers(self) -> list[str]:
+        """Ids of the members who lost a visible amount, the largest loss first."""
+        losing = (name for name, nano in self.gains_nano.items() if change_of(nano) < 0)
+        return sorted(losing, key=lambda name: (self.gains_nano[name], name))
+
+    @property
     def gini_permille(self) -> int | None:
         """Gini coefficient of the members' gains; see the function `gini_permille`."""
         return gini_permille(list(self.gains_nano.values()))
@@ -144,11 +153,24 @@ class Comparison:
     """The member whose quotes were shaded; empty if members choose their quotes in no market."""
     settled_for: str
     """The market for which the scenario has specific settings; empty if it has none."""
+    own_tariffs: int = 0
+    """Number of members with a tariff of their own."""
 
     @property
     def markets(self) -> tuple[MarketDay, ...]:
         """All runs except the baseline."""
         return tuple(day for day in self.days if day.market != TARIFFS)
+
+    @property
+    def sharing(self) -> MarketDay | None:
+        """The run with plain sharing; None if that was not compared."""
+        return next((day for day in self.days if day.market == SHARING), None)
+
+    def compute_added_nano(self, day: MarketDay) -> int | None:
+        """Return a market's gain minus that of sharing; None without a market or sharing."""
+        if self.sharing is None or day.market == TARIFFS:
+            return None
+        return day.gain_nano - self.sharing.gain_nano
 
     @property
     def unequal_markets(self) -> tuple[str, ...]:

@@ -50,6 +50,8 @@ def measures_of(comparison: Comparison) -> list[Measure]:
     """Return the metrics that apply to this comparison."""
     currency, days = comparison.currency, comparison.days
     measures = [*_build_money_measures(currency)]
+    if comparison.sharing is not None and len(comparison.markets) > 1:
+        measures.insert(1, _build_added_measure(comparison))
     if comparison.unequal_markets:
         measures += _build_baseline_measures(currency)
     if any(day.charges_saved_nano for day in days):
@@ -142,12 +144,29 @@ def _build_money_measures(currency: str) -> tuple[Measure, ...]:
             lambda day: _format_permille(day.gini_permille, 1000, 2),
         ),
         Measure(
+            "Members who lost",
+            "",
+            "how many did worse than with their supplier alone",
+            lambda day: count_text(len(day.losers)),
+        ),
+        Measure(
             "Worst-off member gained",
             currency,
             "the least that any member gained; below zero it lost",
             lambda day: money_text(day.worst_off[1], signed=True),
         ),
     )
+
+
+def _build_added_measure(comparison: Comparison) -> Measure:
+    """Return the metric that shows what a market adds to plain sharing."""
+
+    def text(day: MarketDay) -> str:
+        added_nano = comparison.compute_added_nano(day)
+        return NOT_AVAILABLE if added_nano is None else money_text(added_nano, signed=True)
+
+    meaning = "all members' gain minus their gain with sharing by a key"
+    return Measure("Added to sharing", comparison.currency, meaning, text)
 
 
 def _build_baseline_measures(currency: str) -> tuple[Measure, ...]:

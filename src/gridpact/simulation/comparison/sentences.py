@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from gridpact.core.text.amounts import counted, money_text, money_with_code
+from gridpact.core.text.amounts import counted, money_text, money_with_code, percent_text
 from gridpact.core.text.formatting import round_money
 from gridpact.simulation.comparison.metrics import (
     TARIFFS,
@@ -18,6 +18,7 @@ from gridpact.simulation.reports.winners import change_of, sides_of
 
 CLOSE_PERCENT = 5
 """Largest lead over the next market, relative to the gain, that the headline calls small."""
+LOSERS_NAMED = 5
 SAME = (
     "Members, their consumption and generation, tariffs, grid and seed are the same in all markets."
 )
@@ -31,7 +32,7 @@ def heading_of(comparison: Comparison) -> str:
 
 def lead_of(comparison: Comparison) -> str:
     """Introduce the comparison: members' losses, common inputs, and gains from later sharing."""
-    words = f"{losses_of(comparison)}{SAME}"
+    words = f"{_describe_addition(comparison)}{losses_of(comparison)}{SAME}"
     if unequal := comparison.unequal_markets:
         words += (
             " The markets are not compared on equal terms: even without trading, bills differ in "
@@ -49,6 +50,22 @@ def lead_of(comparison: Comparison) -> str:
         'gains without being due to the rule: see "Of it shared later". To compare order books '
         'without it, write settlement = "firm" under [market].'
     )
+
+
+def _describe_addition(comparison: Comparison) -> str:
+    """Say how much the best market adds to plain sharing; empty unless both were compared."""
+    sharing = comparison.sharing
+    others = [day for day in comparison.markets if day is not sharing]
+    if sharing is None or not others:
+        return ""
+    best = max(others, key=lambda day: day.gain_nano)
+    added_nano = best.gain_nano - sharing.gain_nano
+    if change_of(added_nano) <= 0:
+        reason = "" if comparison.own_tariffs else "; all members have the same tariff"
+        return f"No market gains more than plain sharing{reason}. "
+    amount = money_with_code(added_nano, comparison.currency)
+    share = f", or {percent_text(added_nano, sharing.gain_nano)}," if sharing.gain_nano > 0 else ""
+    return f"With {best.market} members gain {amount}{share} more than by plain sharing. "
 
 
 def losses_of(comparison: Comparison) -> str:
@@ -91,6 +108,8 @@ def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
     for day in comparison.days:
         if day.market == TARIFFS:
             words = "all energy is sold at the feed-in tariff and bought at the retail tariff"
+            if comparison.own_tariffs:
+                words += f"; own tariffs apply to {counted(comparison.own_tariffs, 'member')}"
             yield NAMES[TARIFFS], words
         else:
             yield day.market, day.rules
@@ -99,7 +118,7 @@ def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
 def list_comparison_notes(comparison: Comparison) -> Iterator[tuple[str, str]]:
     """Yield (label, note) on unequal run conditions, the common import peak and skipped markets."""
     labels_by_note: dict[str, list[str]] = {}
-    for label, note in differences(comparison):
+    for label, note in (*_name_losers(comparison), *differences(comparison)):
         labels_by_note.setdefault(note, []).append(label)
     for note, labels in labels_by_note.items():
         yield (labels[0], note) if len(labels) == 1 else ("several", f"{', '.join(labels)}: {note}")
@@ -111,6 +130,19 @@ def list_comparison_notes(comparison: Comparison) -> Iterator[tuple[str, str]]:
         names_by_reasons.setdefault(reasons, []).append(NAMES.get(name, name))
     for reasons, names in names_by_reasons.items():
         yield "left out", f"{', '.join(names)}: {_join_reasons(reasons)}"
+
+
+def _name_losers(comparison: Comparison) -> Iterator[tuple[str, str]]:
+    """Yield (market, note) with the members who lose most."""
+    for day in comparison.markets:
+        if losers := day.losers:
+            named = [
+                f"{name} loses {money_with_code(-day.gains_nano[name], comparison.currency)}"
+                for name in losers[:LOSERS_NAMED]
+            ]
+            others = len(losers) - len(named)
+            rest = f"; the JSON data name {others:,} more" if others else ""
+            yield day.market, f"{', '.join(named)}{rest}."
 
 
 def _join_reasons(reasons: Sequence[str]) -> str:

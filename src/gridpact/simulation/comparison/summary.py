@@ -30,17 +30,19 @@ def comparison_json(comparison: Comparison) -> dict[str, object]:
         "currency": comparison.currency,
         "participants": comparison.members,
         "slots": comparison.slots,
-        "markets": {day.market: _summarize_market(day) for day in comparison.days},
+        "markets": {day.market: _summarize_market(comparison, day) for day in comparison.days},
         "refused": {name: list(reasons) for name, reasons in comparison.refused.items()},
         "shading": shading if comparison.shading else None,
         "remarks": [f"{market}: {words}" for market, words in differences(comparison)],
     }
 
 
-def _summarize_market(day: MarketDay) -> dict[str, object]:
+def _summarize_market(comparison: Comparison, day: MarketDay) -> dict[str, object]:
     worst_off, worst_nano = day.worst_off
     return {
         **{name: getattr(day, name) for name in FIGURES},
+        "gain_over_sharing_nano": comparison.compute_added_nano(day),
+        "losers": day.losers,
         "worst_off": {"participant": worst_off, "gain_nano": worst_nano},
         "carbon": None if day.carbon is None else asdict(day.carbon),
         "gains_nano": day.gains_nano,

@@ -21,6 +21,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import money_nano
 from gridpact.ledger.rules.keys import bill_key, credit_key, position_key, shared_key, slot_key
+from gridpact.ledger.rules.own_prices import OwnPriceDay, own_price_day_key
 from gridpact.ledger.settlement import NO_BILL, add_lines, choose_readings, registers_of
 from gridpact.simulation.live.results import (
     MemberDay,
@@ -156,7 +157,10 @@ class DayBook:
             )
             exchanged_wh = bill.bought_wh + bill.sold_wh
             turnover_nano = bill.sales_nano - bill.purchases_nano
+            (own,) = await engine.values([own_price_day_key(name, self._market, self.day)])
             tariff = state.tariff
+            if isinstance(own, OwnPriceDay):
+                tariff = own.apply(tariff, start_s)
             self._settled[name].append(
                 MemberSlot(
                     start_s=start_s,

@@ -64,12 +64,15 @@ def list_plain_homes(homes: pl.DataFrame, homes_without_market: pl.DataFrame) ->
 
 def describe_baseline(result: RunResult) -> str:
     """Return a sentence that names the baseline of the gains."""
-    if not result.changed_members:
-        return "Compared with the feed-in and retail tariffs alone, for the same meter readings."
-    return (
-        "Compared with the same days simulated without a market, in which the meter readings of "
-        f"{counted(len(result.changed_members), 'member')} differ."
-    )
+    words = "Compared with the feed-in and retail tariffs alone, for the same meter readings."
+    if result.changed_members:
+        words = (
+            "Compared with the same days simulated without a market, in which the meter readings "
+            f"of {counted(len(result.changed_members), 'member')} differ."
+        )
+    if count := sum(member.tariff is not None for member in result.scenario.members):
+        words += f" Bills and gains follow the own tariff of {counted(count, 'member')}."
+    return words
 
 
 def describe_own_readings(result: RunResult, account: Account, at_tariffs: str) -> str:

@@ -10,6 +10,7 @@ Rows are members in scenario order, and net energy is positive for export.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from operator import mul
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -18,7 +19,6 @@ from gridpact.core.model import Settlement
 from gridpact.core.model.assets import Planning
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.amounts import money_with_code
-from gridpact.simulation.runner.genesis import list_tariffs
 from gridpact.simulation.runner.grid_charges import split_registers, sum_capacity_nano
 from gridpact.simulation.runner.market_agents import PairedEnergy
 from gridpact.simulation.runner.plain_reference import (
@@ -28,6 +28,7 @@ from gridpact.simulation.runner.plain_reference import (
 )
 from gridpact.simulation.runner.population import Population
 from gridpact.simulation.scenario.homes import list_member_days
+from gridpact.simulation.scenario.own_tariffs import price_members
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -38,7 +39,6 @@ if TYPE_CHECKING:
         Profiles,
         Scenario,
         SlotPrices,
-        SlotTariff,
     )
     from gridpact.core.quantize import IntArray
 
@@ -171,7 +171,7 @@ def _adopt_plain_where_better(
     if not candidates:
         return
     plain = _simulate_alone(scenario, profiles, prices, candidates)
-    tariffs = _list_run_tariffs(scenario, profiles, prices)
+    tariffs = tabulate_tariffs(scenario, profiles, prices)
 
     def list_outcomes(run: _Run) -> list[HomeOutcome]:
         amounts_nano = bill_at_tariffs(scenario, profiles, tariffs, run.net_wh).total_nano.sum(1)
@@ -186,27 +186,25 @@ def _adopt_plain_where_better(
         ]
 
     # The day's highest price gives the planner's reserves the benefit of the doubt.
-    refill_prices = [
-        max(0, *(tariff.retail_micro_per_kwh for tariff in tariffs[first:end]))
-        for first, end in profiles.days
-    ]
+    refill_prices = np.maximum.reduceat(tariffs[0], [first for first, _ in profiles.days], axis=1)
     rows = []
     outcomes = zip(candidates, list_outcomes(paired), list_outcomes(plain), strict=True)
     for row, planned, unplanned in outcomes:
         last_day = list_member_days(scenario, scenario.members[row])[-1]
-        if is_plain_better(homes[row], planned, unplanned, refill_prices[last_day]):
+        refill_price = max(0, refill_prices.item(row, last_day))
+        if is_plain_better(homes[row], planned, unplanned, refill_price):
             rows.append(row)
     paired.adopt(scenario, rows, plain)
 
 
-def _list_run_tariffs(
+def tabulate_tariffs(
     scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices]
-) -> list[SlotTariff]:
-    return [
-        tariff
-        for day, (first, end) in enumerate(profiles.days)
-        for tariff in list_tariffs(scenario, prices[first:end], day)
-    ]
+) -> IntArray:
+    """Return each member's retail and feed-in prices, with shape (2, members, slots)."""
+    if (own := price_members(scenario, profiles)) is not None:
+        return own.table
+    common = np.array([(p.retail_micro_per_kwh, p.feed_in_micro_per_kwh) for p in prices]).T
+    return np.broadcast_to(common[:, None], (2, len(scenario.members), len(prices)))
 
 
 def pair_with_baseline(
@@ -216,8 +214,8 @@ def pair_with_baseline(
     net_wh: IntArray,
     paired: PairedEnergy,
 ) -> Baseline:
-    """Bill a run's net energy and that of its paired run at the grid's tariffs."""
-    tariffs = _list_run_tariffs(scenario, profiles, prices)
+    """Bill a run's net energy and that of its paired run at the members' tariffs."""
+    tariffs = tabulate_tariffs(scenario, profiles, prices)
     at_tariffs = without_market = bill_at_tariffs(scenario, profiles, tariffs, net_wh)
     changed_rows = np.flatnonzero((net_wh != paired.net_without_market_wh).any(axis=1)).tolist()
     if changed_rows:
@@ -233,7 +231,7 @@ def pair_with_baseline(
         spilled_without_market_wh=_sum_by_day(profiles, paired.spilled_without_market_wh),
         net_without_market_wh=paired.net_without_market_wh.sum(axis=0).tolist(),
         changed_members=tuple(sorted(scenario.members[row].participant_id for row in changed_rows)),
-        netting_nano=_value_netting(scenario, profiles, tariffs, net_wh),
+        netting_nano=_value_netting(scenario, profiles, prices, tariffs, net_wh),
     )
 
 
@@ -246,7 +244,11 @@ def describe_netting(netting_nano: int, currency: str) -> str:
 
 
 def _value_netting(
-    scenario: Scenario, profiles: Profiles, tariffs: Sequence[SlotTariff], net_wh: IntArray
+    scenario: Scenario,
+    profiles: Profiles,
+    prices: Sequence[SlotPrices],
+    tariffs: IntArray,
+    net_wh: IntArray,
 ) -> int:
     """Return the gain on the energy that members' meters counted both ways within a slot.
 
@@ -258,26 +260,26 @@ def _value_netting(
     if not can_net or not any(member.registers for member in scenario.members):
         return 0
     is_firm = has_book and scenario.settlement is Settlement.FIRM
-    netted_wh: list[int] = np.minimum(*split_registers(scenario, profiles, net_wh)).sum(0).tolist()
-    gain_nano = 0
-    for energy_wh, tariff in zip(netted_wh, tariffs, strict=True):
-        spread = tariff.retail_micro_per_kwh - tariff.feed_in_micro_per_kwh
-        saving = spread if is_firm else max(0, spread - tariff.network_fee_micro_per_kwh)
-        gain_nano += energy_wh * saving
-    return gain_nano
+    netted_wh = np.minimum(*split_registers(scenario, profiles, net_wh))
+    savings = tariffs[0] - tariffs[1]
+    if not is_firm:
+        savings = np.maximum(savings - [price.network_fee_micro_per_kwh for price in prices], 0)
+    is_netted = netted_wh > 0
+    # Python's integers do not overflow.
+    return sum(map(mul, netted_wh[is_netted].tolist(), savings[is_netted].tolist()))
 
 
 def bill_at_tariffs(
-    scenario: Scenario, profiles: Profiles, tariffs: Sequence[SlotTariff], net_wh: IntArray
+    scenario: Scenario, profiles: Profiles, tariffs: IntArray, net_wh: IntArray
 ) -> TariffBills:
-    """Price each member's import at the retail tariff and its export at the feed-in tariff."""
+    """Price each member's import and export at its prices from `tabulate_tariffs`."""
     import_wh, export_wh = split_registers(scenario, profiles, net_wh)
-    prices = np.array([(t.retail_micro_per_kwh, t.feed_in_micro_per_kwh) for t in tariffs])
-    if int(np.abs(prices).max()) * (int(import_wh.sum()) + int(export_wh.sum())) > _SUM_MAX_NANO:
-        prices = prices.astype(object)  # Python's integers do not overflow.
-    retail, feed_in = prices.T
+    highest = max(int(tariffs.max()), -int(tariffs.min()))
+    if highest * (int(import_wh.sum()) + int(export_wh.sum())) > _SUM_MAX_NANO:
+        tariffs = tariffs.astype(object)  # Python's integers do not overflow.
+    retail, feed_in = tariffs
     return TariffBills(
-        _sum_by_day(profiles, -retail * import_wh), _sum_by_day(profiles, feed_in * export_wh)
+        -_sum_by_day(profiles, retail * import_wh), _sum_by_day(profiles, feed_in * export_wh)
     )
 
 

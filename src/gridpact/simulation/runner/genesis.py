@@ -39,6 +39,7 @@ from gridpact.ledger.rules.genesis import (
     Validator,
 )
 from gridpact.ledger.rules.interfaces import SIMULATION_RULES, SIMULATION_RULES_MAX
+from gridpact.ledger.rules.own_prices import OWN_PRICES_SINCE
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.seats import SEPARATION_SINCE, SIMULATION_PARTY
 from gridpact.ledger.rules.transactions import NEGATIVE_RETAIL_SINCE, Kind
@@ -112,6 +113,8 @@ def choose_rules(scenario: Scenario) -> int:
 
     Other scenarios keep their released rules, and therefore their results and hashes.
     """
+    if scenario.own_tariffs:
+        return OWN_PRICES_SINCE
     if build_fuels(scenario):
         return FUELS_SINCE
     if has_negative_retail(scenario):

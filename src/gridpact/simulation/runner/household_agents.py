@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import numpy as np
+
+from gridpact.core.model import FeePayer
 from gridpact.core.model.device_series import HomeSeries
+from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.simulation.runner.baseline import simulate_baseline
 from gridpact.simulation.runner.market_agents import (
     AgentResults,
@@ -13,6 +17,7 @@ from gridpact.simulation.runner.market_agents import (
     PhysicalFlows,
 )
 from gridpact.simulation.runner.population import Population
+from gridpact.simulation.scenario.own_tariffs import OwnLimits, SupplierPrices
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -77,6 +82,18 @@ class HouseholdAgents:
     def allow_feed_in(self, index: int, exempt_wh: Sequence[int]) -> None:
         """Let each member feed in this much of its curtailed sales when a slot is delivered."""
         self._population.exempt_wh[:, index] = exempt_wh
+
+    def _get_suppliers(self, index: int) -> SupplierPrices | None:
+        """Return the members' prices in a slot, or None if all have the scenario's tariff."""
+        own = self._population.own_prices
+        return None if own is None else own.get_slot(self._slots[index])
+
+    def _compute_own_limits(self, index: int, payer: FeePayer = FeePayer.BUYER) -> OwnLimits:
+        """Return the local prices at which each member does as well as with its supplier."""
+        tariff, suppliers = self._tariffs[index], self._get_suppliers(index)
+        if suppliers is not None:
+            return suppliers.compute_limits(payer, tariff)
+        return OwnLimits(*(np.full(len(self._members), end) for end in price_limits(payer, tariff)))
 
     def _cut_wh(self, cuts: Sequence[TradeCut]) -> list[int]:
         """Return each member's total curtailed energy, as seller or buyer."""

@@ -12,24 +12,31 @@ import numpy as np
 from gridpact.core.model.assets import Planning
 from gridpact.core.units import SECONDS_PER_HOUR, UWH_PER_WH
 from gridpact.simulation.agents.peak_pricing import PeakPrice
-from gridpact.simulation.agents.prices import expected_prices
 from gridpact.simulation.scenario.homes import list_member_days
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable
 
-    from gridpact.core.model import Profiles, Scenario, SlotPrices
+    from gridpact.core.model import Profiles, Scenario
+    from gridpact.core.model.assets import PlanPrices
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.planned_home import PlannedHome
 
 
 class PeakPrices:
-    """The capacity charge of a run, as the homes' plans see it."""
+    """The capacity charge of a run, as the homes' plans see it.
+
+    Args:
+        expect_prices: returns the prices by which a member's row plans a first to an end slot.
+    """
 
     def __init__(
-        self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices]
+        self,
+        scenario: Scenario,
+        profiles: Profiles,
+        expect_prices: Callable[[int, int, int], PlanPrices],
     ) -> None:
-        self._scenario, self._profiles, self._prices = scenario, profiles, prices
+        self._scenario, self._profiles, self._expect_prices = scenario, profiles, expect_prices
         self._reserves_uwh: dict[int, IntArray] = {}
         """Each optimised home's reserve after each slot of the month, by the member's row."""
 
@@ -60,7 +67,7 @@ class PeakPrices:
             # One program for the whole month finds the peak that is worth paying for.
             month = home.fork()
             month.peak = PeakPrice(price, 0)
-            tariffs = expected_prices(self._prices[first:end], signed=bool(scenario.tariff.series))
+            tariffs = self._expect_prices(row, first, end)
             net_wh, ends = forecast(end - first)[row].tolist(), [days[n][1] - first for n in billed]
             month.make_plan(self._profiles.slots[first].start_s, net_wh, tariffs, ends)
             paid_w, self._reserves_uwh[row] = month.import_max_w, _compute_reserves_uwh(month)

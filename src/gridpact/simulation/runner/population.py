@@ -35,11 +35,19 @@ from gridpact.simulation.runner.peak_prices import PeakPrices
 from gridpact.simulation.scenario import homes_of, parse_zone
 from gridpact.simulation.scenario.grid_terms import build_limit_schedule
 from gridpact.simulation.scenario.homes import build_member_row, list_member_days
+from gridpact.simulation.scenario.own_tariffs import price_members
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import ForecastErrors, HomeResult, Profiles, Scenario, SlotPrices
+    from gridpact.core.model import (
+        ForecastErrors,
+        HomeResult,
+        Profiles,
+        Scenario,
+        SlotPrices,
+        Tariff,
+    )
     from gridpact.core.model.assets import Battery, PlanPrices
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.home_state import HomeState, Run
@@ -96,7 +104,9 @@ class Population:
         self._homes = self._all_homes
         """The homes of those who are members on the current day; no others are simulated."""
         self._rows: IntArray = np.array(list(self._homes), np.int64)
-        self._peaks = PeakPrices(scenario, profiles, prices)
+        self.own_prices = price_members(scenario, profiles)
+        """The members' supplier prices; None if all have the scenario's tariff."""
+        self._peaks = PeakPrices(scenario, profiles, self._expect_prices)
         self._fleet: Fleet | None = None
         self._controls = {row: HomeControls(home) for row, home in self._homes.items()}
         self.log = DeviceLog(self._all_homes)
@@ -104,6 +114,7 @@ class Population:
         """Whether batteries react to unmatched orders; they do unless tariffs set their plans."""
         devices = {row: home.home for row, home in self._homes.items()}
         self.shares = LocalShares(scenario, profiles, prices, devices, has_market=has_market)
+        self.shares.own_prices = self.own_prices
         if has_market:
             self.shares.fees_micro_per_kwh = expect_fees_micro_per_kwh(scenario, profiles)
         self._learned: LearnedForecast | None = None
@@ -167,8 +178,7 @@ class Population:
         if not self._homes:
             return
         horizon = range(first, first + self._ahead_wh.shape[1])
-        has_series = bool(self._scenario.tariff.series)
-        prices: dict[int, PlanPrices] = {}
+        prices: dict[tuple[Tariff | None, int], PlanPrices] = {}
         start_s = self._profiles.slots[first].start_s
         forecast = cache(partial(self._path_wh, first))
         errors_wh: dict[int, IntArray] = {}
@@ -181,18 +191,25 @@ class Population:
             slots = min(horizon.stop, self._memberships.get(row, horizon).stop) - first
             if home.home.planning is Planning.PLAIN and not home.home.deferrable:
                 slots = end - first  # Only a load that runs past midnight needs the next day.
-            if slots not in prices:
-                tariffs = self._prices[first : first + slots]
-                prices[slots] = expected_prices(tariffs, signed=has_series)
+            key = self._scenario.members[row].tariff, slots
+            if key not in prices:
+                prices[key] = self._expect_prices(row, first, first + slots)
             path_wh = self._ahead_wh[row, :slots].tolist()
             home.errors_wh = errors_wh[row][:, :slots] if row in errors_wh else None
             home.peak = self._peaks.price_peak(row, home, horizon[:slots], forecast)
-            plan = home.make_plan(start_s, path_wh, prices[slots], [end - first])
+            plan = home.make_plan(start_s, path_wh, prices[key], [end - first])
             self.log.fallback_plans[row] += plan.outcome is not PlanOutcome.AS_ASKED
         self._fleet = Fleet(list(self._homes.values()), self._profiles.slots[first:end])
         for number, (row, home) in enumerate(self._homes.items()):
             self._controls[row] = HomeControls(home, self._fleet, number)
         self.log.begin_day(self._rows)
+
+    def _expect_prices(self, row: int, first: int, end: int) -> PlanPrices:
+        """Return the prices by which a member's home plans some slots."""
+        tariffs = self._prices[first:end]
+        if self.own_prices is not None and self._scenario.members[row].tariff is not None:
+            return expected_prices(self.own_prices.adapt_expected(row, first, tariffs), signed=True)
+        return expected_prices(tariffs, signed=bool(self._scenario.tariff.series))
 
     def get_planner(self, row: int) -> HomeControls | None:
         """Return the controls of a member's home, or None if the member has no devices."""

@@ -12,6 +12,7 @@ from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.operations.agents import scarcity
 from gridpact.simulation.agents.quote_strategies import QuoteColumns, QuoteStrategies
 from gridpact.simulation.runner.location_fees import expect_fees_micro_per_kwh
+from gridpact.simulation.scenario.own_tariffs import price_members
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import PlacedOrder, Profiles, Scenario, SlotPrices
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.population import Energies
+    from gridpact.simulation.scenario.own_tariffs import SupplierPrices
 
 
 class Quoter:
@@ -34,6 +36,8 @@ class Quoter:
     def __init__(self, scenario: Scenario, profiles: Profiles) -> None:
         self._scenario, self._profiles = scenario, profiles
         self.strategies = QuoteStrategies(scenario.members, scenario.seed, scenario.fee_payer)
+        self.own_prices = price_members(scenario, profiles)
+        """The members' supplier prices; None if all have the scenario's tariff."""
         is_shared = scenario.settlement is Settlement.METERED
         self.follows_scarcity = np.array(
             [is_shared and member.agent.quoting is Quoting.SCARCITY for member in scenario.members]
@@ -49,9 +53,17 @@ class Quoter:
     def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes for each member's wanted energy, which is positive for an offer."""
         slot, net_wh = self._profiles.slots[index], np.asarray(wanted_wh, np.int64)
-        quotes = self.strategies.quote(net_wh, prices, slot, only_to_match=self.only_to_match)
+        suppliers = None if self.own_prices is None else self.own_prices.get_slot(slot)
+        quotes = self.strategies.quote(
+            net_wh, prices, slot, only_to_match=self.only_to_match, suppliers=suppliers
+        )
         if self._has_followers:
-            bid, offer = self._quote_by_scarcity(index, prices)
+            bid: IntArray | int
+            offer: IntArray | int
+            if suppliers is None:
+                bid, offer = self._quote_by_scarcity(index, prices)
+            else:
+                bid = offer = self._quote_own_prices(index, prices, quotes, suppliers)
             limits, follows = quotes.limit_micro_per_kwh, self.follows_scarcity[quotes.row]
             # A fee by location may have lowered a buyer's limit already.
             quoted = np.where(quotes.energy_wh > 0, offer, np.minimum(limits, bid))
@@ -80,6 +92,26 @@ class Quoter:
 
     def _quote_by_scarcity(self, index: int, prices: SlotPrices) -> list[int]:
         """Return the default bid and the default offer of a slot."""
+        band, coverage = price_limits(self._scenario.fee_payer, prices), self._get_coverage(index)
+        return [scarcity.quote_by_scarcity(side, band, coverage) for side in (Side.BID, Side.OFFER)]
+
+    def _quote_own_prices(
+        self, index: int, prices: SlotPrices, quotes: QuoteColumns, suppliers: SupplierPrices
+    ) -> IntArray:
+        """Return the default price of each quote, by the prices of its member's supplier."""
+        payer, coverage = self._scenario.fee_payer, self._get_coverage(index)
+        band = price_limits(payer, prices)
+        lowest, highest = (
+            end[quotes.row].tolist() for end in suppliers.compute_limits(payer, prices)
+        )
+        sides = (Side.OFFER if wh > 0 else Side.BID for wh in quotes.energy_wh.tolist())
+        quoted = [
+            scarcity.quote_by_scarcity(side, band, coverage, (low, high))
+            for side, low, high in zip(sides, lowest, highest, strict=True)
+        ]
+        return np.array(quoted, np.int64)
+
+    def _get_coverage(self, index: int) -> scarcity.Coverage:
         if index not in self._coverage:
             first, end = next(day for day in self._profiles.days if index < day[1])
             starts_s = [slot.start_s for slot in self._profiles.slots[first:end]]
@@ -87,8 +119,7 @@ class Quoter:
             known = scarcity.estimate_coverage(past, starts_s, length_s)
             coverages = (known.get(start_s, scarcity.BALANCED) for start_s in starts_s)
             self._coverage = dict(enumerate(coverages, first))
-        band, coverage = price_limits(self._scenario.fee_payer, prices), self._coverage[index]
-        return [scarcity.quote_by_scarcity(side, band, coverage) for side in (Side.BID, Side.OFFER)]
+        return self._coverage[index]
 
     def _list_public_sums(self, first: int) -> list[scarcity.PublicSum]:
         """Return the sums from which a real community would quote for the day from slot `first`."""

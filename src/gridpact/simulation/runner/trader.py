@@ -32,8 +32,15 @@ from gridpact.core.model import (
 )
 from gridpact.core.registry import MARKETS, Feature, load
 from gridpact.ledger.rules.keys import shared_key, slot_key
+from gridpact.ledger.rules.own_prices import SetOwnPrices
 from gridpact.ledger.rules.paths import PathsPayload, SetRoutes
-from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload, Kind
+from gridpact.ledger.rules.transactions import (
+    Barrier,
+    Curtail,
+    CurtailedTrade,
+    CurtailmentPayload,
+    Kind,
+)
 from gridpact.node import EnginePort, Wallet
 from gridpact.node.rpc import RemoteEngine
 from gridpact.simulation.runner.allowances import AllowanceRun
@@ -56,9 +63,11 @@ from gridpact.simulation.runner.household_agents import HouseholdAgents
 from gridpact.simulation.runner.market_agents import AgreedTrades, MarketAgents, PhysicalFlows
 from gridpact.simulation.runner.metering import Metering
 from gridpact.simulation.runner.outbox import Outbox
+from gridpact.simulation.runner.own_prices import list_own_prices
 from gridpact.simulation.runner.participation import report_participation
 from gridpact.simulation.runner.scores import read_delegates, read_scores
 from gridpact.simulation.scenario import prices_of
+from gridpact.simulation.scenario.own_tariffs import price_members
 from gridpact.simulation.scenario.sources import list_sources
 
 if TYPE_CHECKING:
@@ -110,6 +119,7 @@ class DayTrader:
         """The input files, hashed at the start because they may be edited during a long run."""
         self.outbox = Outbox(engine, wallet, scenario.market_id)
         self.prices = prices_of(scenario, profiles)
+        self._own_prices = price_members(scenario, profiles)
         members = players or load(MARKETS[scenario.mechanism].playing)
         self.players: MarketAgents = members(scenario, profiles, self.prices, self.outbox)
         self.metering = Metering(scenario, profiles, self.players, self.outbox)
@@ -175,7 +185,14 @@ class DayTrader:
         """Set a day's tariffs and open its slots for orders; the first day is 0."""
         first, end = self.profiles.days[number]
         tariffs = list_tariffs(self.scenario, self.prices[first:end], number)
-        await self.duties.open_day(self.profiles.slots[first:end], tariffs)
+        slots, members = self.profiles.slots[first:end], self.scenario.members
+        body = SetOwnPrices(self.scenario.market_id)
+        records = [
+            self.outbox.by(members[row].participant_id, Kind.OWN_PRICES, body, record)
+            for row, record in list_own_prices(self.scenario, self._own_prices, first, slots)
+        ]
+        await self.outbox.submit_checked(records)
+        await self.duties.open_day(slots, tariffs)
 
     async def _register(self) -> None:
         """Register the members, and set up the scenario for its first day."""
@@ -194,6 +211,9 @@ class DayTrader:
             await self.outbox.submit_checked(self.certificates.opening())
         if self.allowances is not None:
             await self.outbox.submit_checked(self.allowances.founding())
+        if self._own_prices is not None:
+            # Members state their prices before the first day opens, so they must exist by then.
+            await self.outbox.submit_checked([self.outbox.by_operator(Kind.BARRIER, Barrier(0))])
 
     async def _day(self, number: int, progress: Progress | None) -> list[SlotResult]:
         """Simulate one day, from its opening until its slots are final."""

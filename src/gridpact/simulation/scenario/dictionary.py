@@ -41,11 +41,15 @@ def convert_dictionary(scenario: Mapping[str, Any], folder: Path) -> dict[str, A
     elif hasattr(profiles, "columns"):
         message = 'is a data frame without a unit; write {"frame": FRAME, "unit": "kwh"}'
         raise InputError([Problem(f"{DICTIONARY}: profiles", message)])
-    tariff = content.get("tariff")
-    for key in SERIES_KEYS:
-        series = tariff.get(key) if isinstance(tariff, dict) else None
-        if isinstance(series, dict) and "frame" in series:
-            _write_prices(series, folder / f"tariff.{key}.frame")
+    owners = {"": content, "population.": content.get("population")}
+    if isinstance(rows := content.get("participant"), list):
+        owners |= {f"participant[{number}].": row for number, row in enumerate(rows, 1)}
+    for prefix, owner in owners.items():
+        tariff = owner.get("tariff") if isinstance(owner, dict) else None
+        for key in SERIES_KEYS:
+            series = tariff.get(key) if isinstance(tariff, dict) else None
+            if isinstance(series, dict) and "frame" in series:
+                _write_prices(series, folder / f"{prefix}tariff.{key}.frame")
     return content
 
 

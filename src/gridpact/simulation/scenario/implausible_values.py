@@ -68,7 +68,7 @@ def describe_small_size(size: int, unit: str) -> str:
 def _check_prices(scenario: Scenario) -> Iterator[tuple[str, str]]:
     """Yield the key of each implausible price, with the reason."""
     currency, highest = scenario.currency, HIGHEST_PRICES.get(scenario.currency, inf)
-    for series in scenario.tariff.series:
+    for series in scenario.price_series:
         prices = series.prices_micro_per_kwh
         mean = sum(prices) / max(1, len(prices)) / MICRO_PER_CURRENCY
         limit = highest * SMALL_PRICE_SHARE if series.price == "feed_in" else highest

@@ -51,7 +51,7 @@ from gridpact.simulation.scenario.series_tables import (
     list_series_warnings,
 )
 from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
-from gridpact.simulation.scenario.tariffs import read_tariff
+from gridpact.simulation.scenario.tariffs import OWN_PRICES, read_own_tariff, read_tariff
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -204,7 +204,19 @@ def _read(
     is_metered = settlement is Settlement.METERED
     any_prices = is_metered if settings.any_prices is None else settings.any_prices
     tariff = _read_tariff_table(top, network, slot_length_s, any_prices=any_prices)
-    tariff = add_series(tariff, top, path.parent, first_day)
+    currency = str(top.get_raw("currency"))
+    tariff = add_series(tariff, top, path.parent, first_day, currency)
+
+    def read_member_tariff(row: TableReader) -> Tariff | None:
+        if not row.has("tariff"):
+            return None
+        if version < 2:
+            row.problem("tariff", "version 1 has one tariff for all members; write version = 2")
+            return None
+        own = read_own_tariff(row.table("tariff"), tariff, slot_length_s, currency)
+        own = add_series(own, row, path.parent, first_day, currency, OWN_PRICES)
+        return None if own.inherited == OWN_PRICES else own
+
     zone = parse_zone(time_zone)
     run = RunDays(first_day, days, zone, row_of_days(first_day, days, zone, slot_length_s))
     offered = DataSources(
@@ -213,7 +225,13 @@ def _read(
     own_seed = top.integer("seed", 0, INT64_MAX, default=1)
     seed = own_seed if seed is None else seed
     members, forecasting = read_members(
-        top, offered, run, lambda row: settings.member(row, slot_length_s), seed, version
+        top,
+        offered,
+        run,
+        lambda row: settings.member(row, slot_length_s),
+        seed,
+        version,
+        read_member_tariff,
     )
     scenario = Scenario(
         version=version,

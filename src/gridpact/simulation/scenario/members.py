@@ -23,6 +23,7 @@ from gridpact.core.model import (
     Member,
     Plant,
     Quoting,
+    Tariff,
 )
 from gridpact.core.model.carbon_allocations import FUEL_MG_PER_KWH
 from gridpact.core.model.certificate_schemes import RENEWABLE
@@ -109,6 +110,8 @@ class _Common:
     home: CommonHome
     wish: tuple[int, int]
     """Default seller preference, as (near, green) flags."""
+    read_tariff: Callable[[TableReader], Tariff | None]
+    """Reads a participant's own tariff, if it has one."""
 
 
 def read_members(
@@ -118,6 +121,7 @@ def read_members(
     settings: Callable[[TableReader], object],
     seed: int = 1,
     version: int = 1,
+    read_tariff: Callable[[TableReader], Tariff | None] = lambda _: None,
 ) -> tuple[tuple[Member, ...], Forecasting]:
     """Read all members and their forecasting method, recording problems in the reader.
 
@@ -138,6 +142,7 @@ def read_members(
         _read_agent(agents, replace(DEFAULT_AGENT, quoting=quoting)),
         home,
         read_wish(agents),
+        read_tariff,
     )
     backtests = version > 1 and SECONDS_PER_HOUR % run.slots.length_s == 0
     default_forecast = "backtested" if backtests else "seasonal_naive"
@@ -328,6 +333,7 @@ def _read_member(
         ),
         preference=read_preference(row, common.wish),
         group=row.name("group", default=""),
+        tariff=common.read_tariff(row),
     )
     row.finish()
     return member

@@ -40,21 +40,33 @@ def apply_series(
         "network_fee": [price.network_fee_micro_per_kwh for price in constants],
     }
     for series in scenario.tariff.series:
-        values = columns[series.price] = [_average(series, slot, zone) for slot in slots]
         # Microgrids compensate undelivered energy at the retail price.
         is_microgrid_retail = series.price == "retail" and scenario.mechanism == "microgrid"
         lowest = 0 if series.price == "network_fee" or is_microgrid_retail else -QUANTITY_MAX
-        for slot, value in zip(slots, values, strict=True):
-            if not lowest <= value <= QUANTITY_MAX:
-                message = (
-                    f"gives {_format_price(value)} per kWh at {_format_time(slot.start_s, zone)}; "
-                    f"allowed in this market: {_format_price(lowest)} to "
-                    f"{_format_price(QUANTITY_MAX)}; change the file, factor or markup"
-                )
-                raise InputError([Problem(series.key, message)])
+        columns[series.price] = average_series(series, slots, zone, lowest)
     prices = list(map(SlotPrices, *columns.values()))
     _check_bands(scenario, slots, prices)
     return prices
+
+
+def average_series(
+    series: PriceSeries, slots: Sequence[Slot], zone: tzinfo, lowest: int
+) -> list[int]:
+    """Return a series' price in each slot.
+
+    Raises:
+        InputError: a slot has no price, or one below `lowest` or beyond the ledger's range.
+    """
+    values = [_average(series, slot, zone) for slot in slots]
+    for slot, value in zip(slots, values, strict=True):
+        if not lowest <= value <= QUANTITY_MAX:
+            message = (
+                f"gives {_format_price(value)} per kWh at {_format_time(slot.start_s, zone)}; "
+                f"allowed in this market: {_format_price(lowest)} to "
+                f"{_format_price(QUANTITY_MAX)}; change the file, factor or markup"
+            )
+            raise InputError([Problem(series.key, message)])
+    return values
 
 
 def _average(series: PriceSeries, slot: Slot, zone: tzinfo) -> int:

@@ -14,6 +14,7 @@ from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
 from gridpact.energy.prices.units import CENT, PriceUnit, parse_unit
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, parse_zone, slots_of_days
+from gridpact.simulation.scenario.own_tariffs import price_own_tariffs
 from gridpact.simulation.scenario.profile_table import read_zone
 from gridpact.simulation.scenario.series_prices import describe_closed_slots
 from gridpact.simulation.scenario.tariffs import price_slots
@@ -34,14 +35,21 @@ LOWEST_PEAK_MICRO_PER_KWH = 1000
 """A series whose prices all stay below 0.001 per kWh was read in the wrong unit."""
 
 
-def add_series(tariff: Tariff, top: TableReader, folder: Path, first_day: date) -> Tariff:
-    """Read the series of a scenario's [tariff] with their files, recording problems in `top`."""
-    if top.faulty("tariff"):
+def add_series(
+    tariff: Tariff,
+    owner: TableReader,
+    folder: Path,
+    first_day: date,
+    currency: str,
+    prices: Sequence[str] = PRICES,
+) -> Tariff:
+    """Read the series of a scenario's or participant's tariff, recording problems in `owner`."""
+    if owner.faulty("tariff"):
         return tariff
-    table, currency = top.table("tariff"), str(top.get_raw("currency"))
+    table = owner.table("tariff")
     series = (
         _read_table(table, price, folder, currency, first_day)
-        for price in PRICES
+        for price in prices
         if table.has(f"{price}_series")
     )
     return replace(tariff, series=tuple(filter(None, series)))
@@ -50,7 +58,9 @@ def add_series(tariff: Tariff, top: TableReader, folder: Path, first_day: date) 
 def check_series(scenario: Scenario) -> Sequence[Problem]:
     """Return the problems if the series do not give the market a price for every slot."""
     try:
-        _price_run(scenario)
+        slots, _ = _price_run(scenario)
+        if slots:
+            price_own_tariffs(scenario, slots)
     except InputError as error:
         return error.problems
     return ()
@@ -59,7 +69,7 @@ def check_series(scenario: Scenario) -> Sequence[Problem]:
 def list_series_warnings(scenario: Scenario) -> list[str]:
     """Return the remarks about the price and weather series of a valid scenario."""
     remarks = scenario.weather.notes.list_remarks("weather") if scenario.weather else []
-    for series in scenario.tariff.series:
+    for series in scenario.price_series:
         remarks += [*series.remarks, *series.notes.list_remarks(series.key)]
         day = scenario.first_day + timedelta(days=series.shift_days)
         if series.shift_days % 7:
@@ -78,8 +88,8 @@ def has_negative_retail(scenario: Scenario) -> bool:
 
 
 def _price_run(scenario: Scenario) -> tuple[list[Slot], list[SlotPrices]]:
-    """Return the traded slots and their prices, or nothing if the tariff has no series."""
-    if not scenario.tariff.series:
+    """Return the traded slots and their prices, or nothing if no tariff has a series."""
+    if not scenario.price_series:
         return [], []
     zone = parse_zone(scenario.time_zone)
     days = slots_of_days(scenario.first_day, scenario.days, zone, scenario.slot_length_s)
@@ -128,13 +138,14 @@ def _read_table(
     _check_magnitude(table, [abs(value) * scale // ONE for value in values], unit, currency)
     numerator, denominator = scale * factor.numerator, ONE * factor.denominator
     prices = (divide_half_even(v * numerator, denominator) + markup_micro_per_kwh for v in values)
-    warn = f"tariff.{price} has no effect, also in windows: tariff.{price}_series replaces it"
+    key = tariff.where(price)
+    warn = f"{key} has no effect, also in windows: {key}_series replaces it"
     remarks = (warn,) if _has_constant(tariff, price) else ()
     shift_days = (day - first_day).days
     series = PriceSeries(
         price, starts_s, ends_s, (*prices,), shift_days, (*sources,), remarks, float(factor), notes
     )
-    return series if table.is_valid else None
+    return replace(series, table=key.removesuffix(f".{price}")) if table.is_valid else None
 
 
 def _has_constant(tariff: TableReader, price: str) -> bool:

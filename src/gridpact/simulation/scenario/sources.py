@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 
 def list_sources(scenario: Scenario, profile_sources: Sequence[str]) -> tuple[str, ...]:
     """Return `NAME SHA256` for the files of profiles, prices, weather, network and carbon."""
-    sources = [*profile_sources, *scenario.tariff.sources]
+    prices = (source for series in scenario.price_series for source in series.sources)
+    sources = [*profile_sources, *dict.fromkeys(prices)]
     weather, network, carbon = scenario.weather, scenario.network, scenario.carbon
     if weather is not None and weather.source and weather.source not in profile_sources:
         sources.append(weather.source)

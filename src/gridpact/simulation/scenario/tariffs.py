@@ -33,6 +33,8 @@ LOWEST_RETAIL_MICRO_PER_KWH = 1000
 """Lowest plausible retail price, 0.001 per kWh. A lower one was given in the wrong unit."""
 PRICE_KEYS = ("feed_in_micro_per_kwh", "retail_micro_per_kwh")
 SERIES_KEYS = ("retail_series", "feed_in_series", "network_fee_series")
+OWN_PRICES = ("retail", "feed_in")
+"""Prices that a participant's tariff can state."""
 
 
 def prices_of(scenario: Scenario, profiles: Profiles) -> list[SlotPrices]:
@@ -126,6 +128,38 @@ def read_tariff(
     if known and 0 not in defaults and (not any_prices or len(tight) == len(rows)):
         for row, prices in tight:
             _report_empty_price_band(row, base, prices)
+    table.finish()
+    return replace(base, windows=tuple(windows))
+
+
+def read_own_tariff(
+    table: TableReader, common: Tariff, slot_length_s: int, currency: str
+) -> Tariff:
+    """Read a participant's tariff with its windows; its prices need not leave room for trade."""
+    inherited = tuple(
+        price
+        for price in OWN_PRICES
+        if not any([table.has(f"{price}_micro_per_kwh"), table.has(f"{price}_series")])
+    )
+    base = Tariff(
+        region=common.region,
+        retail_micro_per_kwh=_read_price(table, "retail_micro_per_kwh", 0),
+        feed_in_micro_per_kwh=_read_price(table, "feed_in_micro_per_kwh", 0, low=-QUANTITY_MAX),
+        network_fee_micro_per_kwh=0,
+        windows=(),
+        inherited=inherited,
+    )
+    _check_unit(table, base.retail_micro_per_kwh)
+    in_cents = _check_cents(table, base, currency)
+    windows = []
+    for row in table.tables("window"):
+        windows.append(_read_window(row, base, slot_length_s))
+        if not in_cents:
+            _check_cents(row, windows[-1], currency)
+        for price in inherited:
+            if row.has(f"{price}_micro_per_kwh"):
+                message = f"needs a price outside the window; add {price} to this tariff"
+                row.problem(price, message)
     table.finish()
     return replace(base, windows=tuple(windows))
 

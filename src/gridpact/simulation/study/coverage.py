@@ -31,7 +31,7 @@ COVERED_FIELDS: dict[type, str] = {
     "gates carbon weather mechanism version tolerance_permille",
     Member: "group "
     "participant_id bus load_column pv_column load_nominal_w pv_nominal_w account agent "
-    "home registers from_day to_day label plant preference",
+    "home registers from_day to_day label plant preference tariff",
     AccountPolicy: "mode limit_micro deposit_micro",
     AgentPolicy: "season_days quoting shade_max_percent",
     Tariff: "region retail_micro_per_kwh feed_in_micro_per_kwh network_fee_micro_per_kwh windows "

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from gridpact.ledger.orderbook.orders import BoolArray
     from gridpact.simulation.agents.quote_strategies import QuoteColumns
     from gridpact.simulation.runner.metering import ReadingColumns
+    from gridpact.simulation.scenario.own_tariffs import MemberPrices
 
 _NO_TRADES = Trades(*np.zeros((5, 0), np.int64))
 
@@ -57,7 +58,10 @@ class ArrayMarket:
     shared: SharedEnergy | None
     """Totals of the energy shared in the last settled slot; None under firm settlement."""
 
-    def __init__(self, scenario: Scenario) -> None:
+    def __init__(self, scenario: Scenario, own_prices: MemberPrices | None = None) -> None:
+        self._own_prices = own_prices
+        self._own_spread = 0 if own_prices is None else 2 * int(np.abs(own_prices.table).max())
+        """Bound on the sum of a member's own two prices, without their signs."""
         self._scenario, members = scenario, scenario.members
         listing = MARKETS[scenario.mechanism]
         self._match, self._is_timed = load(listing.match), listing.timed
@@ -108,7 +112,8 @@ class ArrayMarket:
             trades = replace(trades, offer=sellers, bid=buyers)
             traded_wh = sum_by_member(sellers, trades.energy_wh, members)
             np.subtract.at(traded_wh, buyers, trades.energy_wh)
-        self._contracts = Contracts(trades, ordered_wh, tariff, payer, self._id_rank)
+        suppliers = None if self._own_prices is None else self._own_prices.get_slot(slot)
+        self._contracts = Contracts(trades, ordered_wh, tariff, payer, self._id_rank, suppliers)
         state = _build_state(tariff, len(bids) + len(offers), trades, reference)
         return SlotClearing(ordered_wh, traded_wh, trades, state)
 
@@ -167,6 +172,7 @@ class ArrayMarket:
         if total_wh > QUANTITY_MAX:
             raise NotCoveredError(f"a slot has {total_wh} Wh, more than {QUANTITY_MAX}")
         grid_prices = abs(tariff.retail_micro_per_kwh) + abs(tariff.feed_in_micro_per_kwh)
+        grid_prices = max(grid_prices, self._own_spread)
         self._value_nano += (grid_prices + tariff.network_fee_micro_per_kwh) * total_wh
         if self._value_nano > MONEY_MAX_NANO:
             raise NotCoveredError("the amounts of money could exceed 64 bits")

@@ -25,6 +25,7 @@ from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import pair_with_baseline, simulate_baseline
 from gridpact.simulation.runner.grid_charges import compute_charges
 from gridpact.simulation.runner.grid_operator import GridOperator
+from gridpact.simulation.runner.own_prices import list_own_prices
 from gridpact.simulation.runner.quoter import Quoter
 from gridpact.simulation.runner.trader import summarize_slot
 from gridpact.simulation.scenario import load_profiles
@@ -79,8 +80,8 @@ class _ArrayStudy:
         self._scenario, network = scenario, scenario.network
         profiles = load_profiles(scenario)
         self._lines = None if network is None else GridOperator(network, scenario.members)
-        self._market = ArrayMarket(scenario)
         quoter = Quoter(scenario, profiles)
+        self._market = ArrayMarket(scenario, quoter.own_prices)
         self._loop = SlotLoop(scenario, profiles, self._lines, quoter, self._market)
         self._accounts = AccountSums(scenario)
         self._counter = TransactionCounter(scenario, self._loop.meters)
@@ -115,7 +116,7 @@ class _ArrayStudy:
         buyer_cost_nano, seller_income_nano = self._accounts.split_by_side()
         paid_nano, received_nano = (int(amounts.sum()) for amounts in baseline.without_market)
         transactions, transaction_bytes = self._counter.compute_totals()
-        series_remarks = (text for series in scenario.tariff.series for text in series.remarks)
+        series_remarks = (text for series in scenario.price_series for text in series.remarks)
         grid_slots = self._grid_slots.finish()
         return Study(
             scenario=scenario,
@@ -154,6 +155,8 @@ class _ArrayStudy:
     def _run_day(self, first: int, end: int) -> None:
         slots = self._loop.profiles.slots[first:end]
         self._counter.add_day(slots, self._loop.tariffs)
+        for row, own in list_own_prices(self._scenario, self._loop.quoter.own_prices, first, slots):
+            self._counter.add_own_prices(row, own)
         self._loop.quoter.only_to_match = not self._counter.needs_shading(slots, self._loop.tariffs)
         results, deliveries, cuts, purchases_wh = [], [], [], []
         for _ in slots:

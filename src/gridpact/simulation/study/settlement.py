@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import FeePayer, SlotTariff
     from gridpact.core.quantize import IntArray
     from gridpact.ledger.orderbook.matching import Trades
+    from gridpact.simulation.scenario.own_tariffs import SupplierPrices
 
 
 class Contracts(NamedTuple):
@@ -36,6 +37,8 @@ class Contracts(NamedTuple):
     payer: FeePayer
     id_rank: IntArray
     """Position of each member in id order, which breaks ties."""
+    suppliers: SupplierPrices | None = None
+    """The members' own prices; None if all have those of `tariff`."""
 
 
 class Bills(NamedTuple):
@@ -110,10 +113,16 @@ def settle_metered(
     if shared_wh or contracted_wh:
         exchange = _sum_trades(trades, len(import_wh))
         if price is not None and (rest_wh := shared_wh - contracted_wh):
-            bought_wh = split_in_proportion(
-                rest_wh, import_wh - exchange.bought_wh, contracts.id_rank
-            )
-            sold_wh = split_in_proportion(rest_wh, export_wh - exchange.sold_wh, contracts.id_rank)
+            demand_wh, supply_wh = import_wh - exchange.bought_wh, export_wh - exchange.sold_wh
+            if contracts.suppliers is not None:
+                # Own prices decide only who takes part; the price was computed with everybody.
+                limits = contracts.suppliers.compute_limits(contracts.payer, contracts.tariff)
+                demand_wh *= price <= limits.highest_micro_per_kwh
+                supply_wh *= price >= limits.lowest_micro_per_kwh
+                rest_wh = min(add_up(demand_wh), add_up(supply_wh))
+                shared_wh = contracted_wh + rest_wh
+            bought_wh = split_in_proportion(rest_wh, demand_wh, contracts.id_rank)
+            sold_wh = split_in_proportion(rest_wh, supply_wh, contracts.id_rank)
             shares = (bought_wh, sold_wh, price * bought_wh, price * sold_wh)
             exchange = _Exchange(*map(np.add, exchange, shares))
         turnover_nano = add_up(exchange.paid_nano)
@@ -174,8 +183,9 @@ def _build_bills(
     grid_export_wh: IntArray,
 ) -> Bills:
     tariff = contracts.tariff
-    import_nano = -tariff.retail_micro_per_kwh * grid_import_wh
-    export_nano = tariff.feed_in_micro_per_kwh * grid_export_wh
+    supplier = contracts.suppliers or tariff
+    import_nano = -supplier.retail_micro_per_kwh * grid_import_wh
+    export_nano = supplier.feed_in_micro_per_kwh * grid_export_wh
     if exchange is None:
         none, total_nano = np.zeros(len(import_nano), np.int64), import_nano + export_nano
         amounts_nano = (none, none, none, import_nano, export_nano, total_nano)

@@ -16,8 +16,10 @@ import numpy as np
 from gridpact.core.model import METERING_OPERATOR, OPERATOR, PRICE_AUTHORITY, Phase, Quality, Side
 from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
 from gridpact.ledger.kernel.envelope import SALT_BYTES, sealed_payload, unsigned_envelope
+from gridpact.ledger.rules.own_prices import OwnPrices, SetOwnPrices
 from gridpact.ledger.rules.paths import PathsPayload
 from gridpact.ledger.rules.transactions import (
+    Barrier,
     Curtail,
     Kind,
     MovePhase,
@@ -70,12 +72,17 @@ class TransactionCounter:
         """Transactions by sender, apart from orders and readings."""
         self._orders, self._readings, self._substitutes = np.zeros((3, len(meters)), np.int64)
         """Transactions by member; the metering operator sends the substitutes."""
+        self._records = np.zeros(len(meters), np.int64)
+        """Records of own prices by member, which share their nonces with its orders."""
         self._numbers: list[IntArray] = []
         """The integers of the current day's orders and readings, which are measured at once."""
         for fields in list_registrations(scenario, meters, _BlankKeys(0)):
             self.add(*fields)
         for fields in list_preferences(scenario):
             self.add(*fields)
+        if scenario.own_tariffs:
+            self._phases += 1
+            self._bytes += _measure(OPERATOR, Kind.BARRIER, Barrier(1), None, NEVER_S)
 
     def add(self, kind: Kind, body: Wire, payload: Wire | None, sender: str = OPERATOR) -> None:
         """Count one transaction."""
@@ -99,6 +106,12 @@ class TransactionCounter:
         self._phases += len(starts)
         self._bytes += len(starts) * _measure(OPERATOR, Kind.PHASE, sample, None, NEVER_S)
         self._bytes += _count_extra_bytes(starts, [len(slots)] * 2)
+
+    def add_own_prices(self, row: int, record: OwnPrices) -> None:
+        """Count a member's record of its own prices."""
+        sender, body = self._members[row].participant_id, SetOwnPrices(self._market)
+        self._records[row] += 1
+        self._bytes += _measure(sender, Kind.OWN_PRICES, body, record, NEVER_S)
 
     def needs_shading(self, slots: Sequence[Slot], tariffs: Sequence[SlotTariff]) -> bool:
         """Return whether an order's size can depend on its bid shading or time of submission."""
@@ -141,7 +154,8 @@ class TransactionCounter:
         self._count_numbers()
         sent = self._sent + Counter({OPERATOR: self._phases})
         sent[METERING_OPERATOR] += int(self._substitutes.sum())
-        by_sender = np.concatenate((list(sent.values()), self._orders, self._readings))
+        by_member = self._orders + self._records
+        by_sender = np.concatenate((list(sent.values()), by_member, self._readings))
         size = self._bytes + _count_sequence_bytes(by_sender)  # nonces
         size += _count_sequence_bytes(np.array([self._phases]))  # phase numbers
         size += self._sum_samples(self._orders, self._measure_order)

@@ -289,7 +289,14 @@ SERIES = "".join(
     'time_zone = "UTC"\nfirst_day = 2025-06-01\n'
     for price in ("retail", "feed_in", "network_fee")
 )
+OWN_TARIFF = """
+[participant.tariff]
+retail = 0.3
+feed_in = 0.1
+window = [{days = "all", from = "17:00", to = "20:00", retail = 0.4, feed_in = 0.2}]
+""" + SERIES.partition("[tariff.network_fee")[0].replace("[tariff", "[participant.tariff")
 SCENARIOS = {
+    "own tariff": HEAD.replace("version = 1", "version = 2") + LONG + SIMPLE_HOME + OWN_TARIFF,
     "devices": HEAD + LONG + SIMPLE_HOME + DEVICES,
     "constant weather": HEAD + LONG + SIMPLE_HOME + "[weather]\ntemperature_c = 0\n",
     "population": HEAD + SIMBENCH + POPULATION,

@@ -38,6 +38,10 @@ def list_unsupported(scenario: Scenario) -> list[Problem]:
             scenario.allowances is not None,
             "allowances are paid by the day, so rewards would miss them; remove the table",
         ),
+        "participant.tariff": (
+            bool(scenario.own_tariffs),
+            "observations and actions know only the scenario's tariff; remove the participants'",
+        ),
         "metering.reporting": (
             scenario.metering.reporting is not Reporting.METER,
             'readings that arrive after the day leave a step without a result; choose "meter"',

@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.node.client.submitter import TransactionRequest
     from gridpact.simulation.runner.outbox import Outbox
+    from gridpact.simulation.scenario.own_tariffs import SupplierPrices
 
 
 class _Run(NamedTuple):
@@ -51,6 +52,8 @@ class _Run(NamedTuple):
     """Energy that each member is willing to contract, shape (members, slots); + is to sell."""
     min_wh: IntArray
     """Least energy that each member's unit must sell in a slot, if any; shape (members, slots)."""
+    suppliers: SupplierPrices | None
+    """The members' own prices, which are the same in all these slots too."""
 
 
 class BilateralAgents(HouseholdAgents):
@@ -114,13 +117,14 @@ class BilateralAgents(HouseholdAgents):
         target_wh = np.sign(expected_wh) * (np.abs(expected_wh) * self._contract_percent // 100)
         self._fit_to_limits(target_wh)
         runs = []
-        for prices, group in groupby(self._today, key=self._prices.__getitem__):
+        for (prices, _), group in groupby(self._today, key=self._get_all_prices):
             indexes = list(group)
             offset = indexes[0] - self._today.start
             run_wh = target_wh[:, offset : offset + len(indexes)]
             lengths_s = [self._slots[index].length_s for index in indexes]
             min_wh = np.outer([unit.min_w for unit in self._ranges], lengths_s) // SECONDS_PER_HOUR
-            runs.append(_Run(prices, self._slots[indexes[0]], run_wh, min_wh))
+            suppliers = self._get_suppliers(indexes[0])
+            runs.append(_Run(prices, self._slots[indexes[0]], run_wh, min_wh, suppliers))
         await self._publish(runs)
         sent, fees = [], self._population.shares.fees_micro_per_kwh
         for run, offers in zip(runs, await self._read_offers(runs), strict=True):
@@ -128,10 +132,14 @@ class BilateralAgents(HouseholdAgents):
             sent += [
                 self._contract(agreement, run)
                 for agreement in negotiation.negotiate(
-                    self._members, run.target_wh, offers, *arguments
+                    self._members, run.target_wh, offers, *arguments, suppliers=run.suppliers
                 )
             ]
         await self._outbox.submit_checked(sent)
+
+    def _get_all_prices(self, index: int) -> tuple[SlotPrices, list[list[int]]]:
+        """Return a slot's tariff and the members' own prices, in a form that can be compared."""
+        return self._prices[index], [prices.tolist() for prices in self._get_suppliers(index) or ()]
 
     async def _publish(self, runs: Sequence[_Run]) -> None:
         """Publish an offer for each member with energy to sell."""
@@ -145,7 +153,12 @@ class BilateralAgents(HouseholdAgents):
             )
             for run in runs
             for row, price in negotiation.quote_asking_prices(
-                self._members, run.target_wh, run.prices, run.first, self._scenario.seed
+                self._members,
+                run.target_wh,
+                run.prices,
+                run.first,
+                self._scenario.seed,
+                run.suppliers,
             ).items()
         ]
         market = self._scenario.market_id

@@ -19,6 +19,7 @@ from gridpact.markets.bilateral.agents.pricing import (
 )
 from gridpact.markets.bilateral.rules import price_band
 from gridpact.simulation.agents import quotes
+from gridpact.simulation.scenario.own_tariffs import SupplierPrices
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -49,14 +50,18 @@ def quote_asking_prices(
     prices: SlotPrices,
     slot: Slot,
     seed: int,
+    suppliers: SupplierPrices | None = None,
 ) -> dict[int, int]:
     """Return the sellers' asking prices by member row; the arguments are those of `negotiate`."""
     band = price_band(prices)
-    offers = _quotes(members, np.maximum(expected_wh, 0), 1, prices, slot, seed)
+    offered_wh = np.maximum(expected_wh, 0)
+    if suppliers is not None:  # A contract's band excludes the end that a quote can reach.
+        offered_wh[suppliers.feed_in_micro_per_kwh >= band.stop] = 0
+    offers = _quotes(members, offered_wh, 1, prices, slot, seed, None, suppliers)
     return {row: clamp_price(price, band) for row, price in offers.items()}
 
 
-def negotiate(
+def negotiate(  # noqa: PLR0913 - the last three are optional
     members: Sequence[Member],
     expected_wh: IntArray,
     offers: Mapping[int, int],
@@ -65,6 +70,8 @@ def negotiate(
     seed: int,
     min_wh: IntArray | None = None,
     fees_micro_per_kwh: IntArray | None = None,
+    *,
+    suppliers: SupplierPrices | None = None,
 ) -> Iterator[Agreement]:
     """Yield the contracts that members sign for slots with the same tariff.
 
@@ -75,9 +82,10 @@ def negotiate(
         slot: the first slot, which seeds the random quotes.
         min_wh: minimum of each member's total sales, shape (M, slots); None if there is none.
         fees_micro_per_kwh: the fee by location that each member expects as a buyer.
+        suppliers: the members' own prices in these slots, which bound their quotes.
     """
     offered_wh, wanted_wh = np.maximum(expected_wh, 0), np.maximum(-expected_wh, 0)
-    bids = _quotes(members, wanted_wh, -1, prices, slot, seed, fees_micro_per_kwh)
+    bids = _quotes(members, wanted_wh, -1, prices, slot, seed, fees_micro_per_kwh, suppliers)
     sellers = sorted(offers, key=lambda row: (offers[row], members[row].participant_id))
     buyers = sorted(bids, key=lambda row: (-bids[row], members[row].participant_id))
     band = price_band(prices)
@@ -115,12 +123,16 @@ def _quotes(
     prices: SlotPrices,
     slot: Slot,
     seed: int,
-    fees_micro_per_kwh: IntArray | None = None,
+    fees_micro_per_kwh: IntArray | None,
+    suppliers: SupplierPrices | None,
 ) -> dict[int, int]:
     """Return the sellers' (`sign` 1) or buyers' (`sign` -1) quoted prices, by member row."""
     rows = np.flatnonzero(energy_wh.sum(axis=1) >= CONTRACT_MIN_WH).tolist()
     fees = None if fees_micro_per_kwh is None else fees_micro_per_kwh[rows]
     quoting = [members[row] for row in rows]
-    made = quotes(quoting, [sign] * len(rows), prices, slot, seed, fees_micro_per_kwh=fees)
+    own = None if suppliers is None else SupplierPrices(*(column[rows] for column in suppliers))
+    made = quotes(
+        quoting, [sign] * len(rows), prices, slot, seed, fees_micro_per_kwh=fees, suppliers=own
+    )
     by_name = {quote.participant_id: quote.price_micro_per_kwh for quote in made}
     return {row: by_name[name] for row in rows if (name := members[row].participant_id) in by_name}

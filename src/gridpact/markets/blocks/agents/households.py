@@ -96,6 +96,7 @@ class BlockAgents(HouseholdAgents):
     def _list_block_loads(self) -> list[_BlockLoad]:
         """Return a block for each load that can run uninterrupted within the day."""
         today, length_s = self._today, self._scenario.slot_length_s
+        limits = {index: self._compute_own_limits(index) for index in today}
         loads = []
         for row, run, _ in self._population.movable_runs():
             window = whole_slots(run.window, self._row)
@@ -106,9 +107,12 @@ class BlockAgents(HouseholdAgents):
                 and window.start_s <= self._slots[index].start_s
                 and self._slots[index].end_s <= window.end_s
             ]
-            bands = [band_of(self._prices[index]) for index in candidate_slots]
             fee = self._population.shares.fees_micro_per_kwh.item(row)
-            bands = [range(band.start, band.stop - fee) for band in bands]
+            bands = []
+            for index in candidate_slots:
+                band = band_of(self._prices[index])
+                highest = limits[index].highest_micro_per_kwh.item(row) - fee
+                bands.append(range(band.start, min(band.stop, highest + 1)))
             if order := build_block(Side.BID, run.load.power_w, run.remaining_wh, length_s, bands):
                 loads.append(_BlockLoad(row, run, candidate_slots[0] - today.start, order))
         return loads
@@ -134,6 +138,7 @@ class BlockAgents(HouseholdAgents):
                 self._slots[index],
                 self._scenario.seed,
                 fees_micro_per_kwh=self._population.shares.fees_micro_per_kwh,
+                suppliers=self._get_suppliers(index),
             )
             rows.append(
                 {

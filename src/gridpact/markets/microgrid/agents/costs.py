@@ -24,7 +24,7 @@ from gridpact.simulation.runner.metering import registers_wh
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from gridpact.core.model import Agreement, BillLine, MicrogridBid
+    from gridpact.core.model import Agreement, BillLine, MicrogridBid, SlotPrices
     from gridpact.markets.microgrid.agents.days import Data
 
 _MARKET = "microgrids"
@@ -85,25 +85,33 @@ def _settle(
     data: Data, index: int, agreed: Mapping[str, Agreement], gross: Mapping[str, MicrogridReading]
 ) -> tuple[_Lines, _Lines]:
     """Return a slot's bill lines before and after the remainder is shared."""
-    prices = data.prices[index]
-    fee = prices.network_fee_micro_per_kwh
-    tariff = SlotTariff(prices.retail_micro_per_kwh, prices.feed_in_micro_per_kwh, fee, "-", "-")
+    tariff = _build_tariff(data.prices[index])
     if data.scenario.version == 1:
         lines = bargain_lines(
             market=_MARKET, slot_start_s=0, tariff=tariff, agreements=agreed, metered=gross
         )
         return lines, lines
     readings = {}
+    own_tariffs = {}
     for row, member in enumerate(data.scenario.members):
         name = member.participant_id
         net_wh = compute_net_wh(agreed[name], gross[name])
         energies_wh = registers_wh(member, data.profiles, row, index, net_wh)
         readings[name] = [Reading(name, name, 0, Quality.MEASURED, *energies_wh)]
+        if member.tariff is not None:
+            own_tariffs[name] = _build_tariff(data.get_prices(row, index))
     # The ledger breaks ties of rounding by id.
     readings = dict(sorted(readings.items()))
     trades = confirm_agreements(_MARKET, 0, tariff, dict(sorted(agreed.items())), readings)
-    shared = share_simulated_remainder(_MARKET, 0, tariff, FeePayer.BUYER, trades, readings)
-    return dict(trades.lines), add_grid_lines(shared, 0, tariff, readings)[0]
+    shared = share_simulated_remainder(
+        _MARKET, 0, tariff, FeePayer.BUYER, trades, readings, own_tariffs
+    )
+    return dict(trades.lines), add_grid_lines(shared, 0, tariff, readings, own_tariffs)[0]
+
+
+def _build_tariff(prices: SlotPrices) -> SlotTariff:
+    fee = prices.network_fee_micro_per_kwh
+    return SlotTariff(prices.retail_micro_per_kwh, prices.feed_in_micro_per_kwh, fee, "-", "-")
 
 
 def realised_cost_nano(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -10,6 +11,7 @@ import msgspec
 from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.units import PERMILLE
 from gridpact.markets.microgrid.agents.bids import build_bid
+from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
 from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
 from gridpact.markets.microgrid.network_fee import halve_fee
 from gridpact.markets.microgrid.settings import (
@@ -21,6 +23,7 @@ from gridpact.markets.microgrid.settings import (
 from gridpact.markets.microgrid.settlement import MicrogridReading
 from gridpact.simulation.scenario import load_profiles, prices_of
 from gridpact.simulation.scenario.homes import list_member_days
+from gridpact.simulation.scenario.own_tariffs import MemberPrices, price_members
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,7 +31,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, SlotPrices
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Data:
     """The scenario, load and generation profiles, and tariffs of a simulated run."""
 
@@ -36,6 +39,16 @@ class Data:
     profiles: Profiles
     prices: Sequence[SlotPrices]
     """Tariff of every slot."""
+
+    @cached_property
+    def own_prices(self) -> MemberPrices | None:
+        """The members' supplier prices; None if all have the scenario's tariff."""
+        return price_members(self.scenario, self.profiles)
+
+    def get_prices(self, row: int, index: int) -> SlotPrices:
+        """Return the prices of a member's supplier in a slot."""
+        own = self.own_prices
+        return self.prices[index] if own is None else own.get_prices(row, index)
 
     def terms(self, first: int, end: int) -> MicrogridTerms:
         """Return the prices of a window of slots."""
@@ -98,6 +111,15 @@ class Day:
             msgspec.structs.replace(bid, turbine=turbine, storage=storage)
             for bid, (turbine, storage) in zip(bids, plants, strict=True)
         ]
+
+    def price_bids(self, index: int, bids: Sequence[MicrogridBid]) -> list[MicrogridBid]:
+        """Return the bids for the rest of the day with the prices of members' own suppliers."""
+        data, priced = self._data, list(bids)
+        price_max = bargaining_of(data.scenario).price_max_micro_per_kwh
+        for row in data.own_prices.rows if data.own_prices else ():
+            own = [data.get_prices(row, later) for later in range(index, self.end)]
+            priced[row] = apply_own_prices(bids[row], data.prices[index : self.end], own, price_max)
+        return priced
 
     def read_meters(self, index: int) -> list[MicrogridReading]:
         """Return each microgrid's gross generation and load in a slot."""

@@ -122,7 +122,7 @@ class MicrogridAgents:
         There is no curtailment, because agreements are not trades that the ledger can curtail.
         """
         slot, bids = self._data.profiles.slots[index], self._day.bids(index)
-        await self._bid(slot, bids)
+        await self._bid(slot, self._day.price_bids(index, bids))
         if self._outbox.solver_homes:
             self._solved = await clear_by_leaders(self._outbox, slot)
         else:

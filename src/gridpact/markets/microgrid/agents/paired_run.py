@@ -20,7 +20,7 @@ from gridpact.markets.microgrid.agents.costs import compute_net_wh, compute_unbi
 from gridpact.markets.microgrid.agents.days import Day
 from gridpact.markets.microgrid.settings import NO_STORAGE, in_slot, site_of
 from gridpact.markets.microgrid.settlement import NO_AGREEMENT, charged_wh
-from gridpact.simulation.runner.baseline import simulate_baseline
+from gridpact.simulation.runner.baseline import simulate_baseline, tabulate_tariffs
 from gridpact.simulation.runner.grid_charges import split_registers
 from gridpact.simulation.runner.population import Population
 
@@ -95,7 +95,8 @@ def _run_turbines(data: Data, net_wh: IntArray) -> _Dispatch:
     for row, index in np.argwhere(net_wh < 0).tolist():
         lengths_s = data.profiles.slots[index].length_s, data.scenario.slot_length_s
         turbine, _ = in_slot(site_of(data.scenario.members[row]).turbine, NO_STORAGE, *lengths_s)
-        output_wh = _compute_economic_output_wh(turbine, data.prices[index].retail_micro_per_kwh)
+        retail = data.get_prices(row, index).retail_micro_per_kwh
+        output_wh = _compute_economic_output_wh(turbine, retail)
         turbine_wh[row, index] = min(output_wh, -net_wh[row, index])
     return _Dispatch(net_wh + turbine_wh, turbine_wh)
 
@@ -119,8 +120,9 @@ def _solve_alone(data: Data) -> _Dispatch:
     for number in range(len(data.profiles.days)):
         day = Day(data, number, content_uwh)
         for index in range(day.first, day.end):
+            bids = day.price_bids(index, day.bids(index))
             try:
-                plans = plan_alone(data.terms(index, day.end), day.bids(index))
+                plans = plan_alone(data.terms(index, day.end), bids)
             except GridpactError:  # As in a slot without a clearing, the storage stays idle.
                 plans = [NO_AGREEMENT] * len(day.truth)
             for row, gross in enumerate(day.read_meters(index)):
@@ -134,7 +136,7 @@ def _solve_alone(data: Data) -> _Dispatch:
 
 def _price(data: Data, alone: _Dispatch) -> tuple[IntArray, IntArray]:
     """Return all costs, and the part that is on no bill, by microgrid and slot."""
-    terms = data.terms(0, len(data.prices))
+    retail, feed_in = tabulate_tariffs(data.scenario, data.profiles, data.prices)
     unbilled_nano = np.zeros_like(alone.net_wh)
     for row, truth in enumerate(data.truth(0, len(data.prices))):
         green_wh = np.maximum(0, alone.net_wh[row] - alone.turbine_wh[row] + truth.load_wh).tolist()
@@ -143,5 +145,5 @@ def _price(data: Data, alone: _Dispatch) -> tuple[IntArray, IntArray]:
                 truth, index, green_wh[index], turbine_wh
             )
     import_wh, export_wh = split_registers(data.scenario, data.profiles, alone.net_wh)
-    billed_nano = import_wh * terms.retail_micro_per_kwh - export_wh * terms.feed_in_micro_per_kwh
+    billed_nano = import_wh * retail - export_wh * feed_in
     return billed_nano + unbilled_nano, unbilled_nano

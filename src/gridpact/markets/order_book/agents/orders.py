@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.codec import encode, sha256
-from gridpact.core.model import PlacedOrder, Verdict
+from gridpact.core.model import PlacedOrder, Side, Verdict
 from gridpact.core.registry import MARKETS
 from gridpact.core.units import MS_PER_S
 from gridpact.ledger.rules.keys import position_key
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, SlotPrices
     from gridpact.simulation.runner.outbox import Outbox
     from gridpact.simulation.runner.standing_limits import LimitSource
+    from gridpact.simulation.scenario.own_tariffs import OwnLimits
 
 
 class _SealedOrder(NamedTuple):
@@ -73,6 +74,9 @@ class OrderSender(Quoter):
             limits = self.standing.at(slot.start_s)
             followers = {name for name in limits if self.follows_scarcity[self._rows[name]]}
             arrived = quoted_by_limits(arrived, limits, prices, payer, followers)
+        if self.own_prices is not None:
+            own = self.own_prices.get_slot(slot).compute_limits(payer, prices)
+            arrived = [_bind(quote, own, self._rows[quote.participant_id]) for quote in arrived]
         closes_s = slot.start_s - slot.length_s + slot.length_s * (gate + 1) // self.gates
         arrived = [quote for quote in arrived if quote.submitted_ms < closes_s * MS_PER_S]
         resting = await self._read_resting_senders(slot.start_s) if gate else set()
@@ -145,6 +149,19 @@ class OrderSender(Quoter):
         author = replace(self._outbox.author(order.quote.participant_id), salt=lambda _: order.salt)
         body = RevealOrder(self._scenario.market_id, start_s, order.nonce)
         return TransactionRequest(author, Kind.REVEAL, body, _payload(order.quote), start_s)
+
+
+def _bind(quote: PlacedOrder, own: OwnLimits, row: int) -> PlacedOrder:
+    """Keep a price that a strategy or a standing limit has set within the member's own prices."""
+    if quote.side == Side.OFFER:
+        tighter, bound = max, own.lowest_micro_per_kwh.item(row)
+    else:
+        tighter, bound = min, own.highest_micro_per_kwh.item(row)
+    return replace(
+        quote,
+        price_micro_per_kwh=tighter(quote.price_micro_per_kwh, bound),
+        limit_micro_per_kwh=tighter(quote.limit_micro_per_kwh, bound),
+    )
 
 
 def _payload(quote: PlacedOrder) -> OrderPayload:

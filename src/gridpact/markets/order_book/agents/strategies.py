@@ -72,9 +72,10 @@ class QuoteContext:
     start: datetime
     """Start of the slot in the scenario's time zone."""
     tariff: SlotPrices
-    """The slot's retail price, feed-in price and network fee.
+    """The member's retail and feed-in prices in the slot, and the network fee.
 
     Its fields are `retail_micro_per_kwh`, `feed_in_micro_per_kwh` and `network_fee_micro_per_kwh`.
+    A quote that is worse for the member than a tariff of its own is moved to that tariff.
     """
     lowest_micro_per_kwh: int
     """Lowest allowed quote: the feed-in price plus the seller's share of the network fee."""
@@ -125,6 +126,7 @@ class UserStrategies:
         lowest = max(0, lowest)
         if highest <= lowest:  # The tariff leaves no price at which members could trade.
             return wanted_wh
+        own = self._population.own_prices
         for row, (_, rng) in self._strategies.items():
             member = self._scenario.members[row]
             battery, stored_wh = self._population.read_battery(row)
@@ -133,7 +135,7 @@ class UserStrategies:
                 bus=member.bus,
                 slot=slot,
                 start=datetime.fromtimestamp(slot.start_s, self._zone),
-                tariff=tariff,
+                tariff=tariff if own is None else own.get_prices(row, own.get_index(slot)),
                 lowest_micro_per_kwh=lowest,
                 highest_micro_per_kwh=highest,
                 forecast_wh=expected_wh[row],

@@ -8,6 +8,7 @@ from gridpact.ledger.orderbook.rules import book_rules
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Sale
 from gridpact.ledger.rules.metered_settlement import MeteredSettlement, Readings, latest_readings
+from gridpact.ledger.rules.own_prices import read_own_tariffs
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.slots import archive_slot, readings_of
 from gridpact.ledger.settlement import (
@@ -29,6 +30,7 @@ class FirmMarket(MeteredSettlement):
     ) -> tuple[dict[str, list[BillLine]], None]:
         """Return the bill lines of every contract and every imbalance."""
         by_member = contracts_of(draft, market, start_s)
+        own_tariffs = read_own_tariffs(draft, market.market, start_s, slot.tariff)
         lines = {}
         for owner, member_readings in readings.items():
             contracts = by_member.get(owner, [])
@@ -43,7 +45,7 @@ class FirmMarket(MeteredSettlement):
                 slot_start_s=start_s,
                 contracts=contracts,
                 readings=member_readings,
-                tariff=slot.tariff,
+                tariff=own_tariffs.get(owner, slot.tariff),
                 correction=0,
             )
             if grid is not None:
@@ -58,6 +60,7 @@ class FirmMarket(MeteredSettlement):
         """
         postings = SlotPostings(draft, slot.tariff)
         contracts = contracts_of(draft, market, start_s)
+        own_tariffs = read_own_tariffs(draft, market.market, start_s, slot.tariff)
         for owner, readings in readings_of(draft, market.market, start_s).items():
             chosen = choose_readings(readings.readings)
             if not readings.settled or chosen == readings.settled:
@@ -67,7 +70,7 @@ class FirmMarket(MeteredSettlement):
                     slot_start_s=start_s,
                     contracts=contracts.get(owner, []),
                     readings=used,
-                    tariff=slot.tariff,
+                    tariff=own_tariffs.get(owner, slot.tariff),
                     correction=correction,
                 )
                 for used, correction in ((readings.settled, -1), (chosen, 1))

@@ -125,7 +125,8 @@ class RequestAgents(HouseholdAgents):
         }
         if not band:
             return {}
-        limits = (band[-1] - self._population.shares.fees_micro_per_kwh).tolist()
+        highest = self._compute_own_limits(index, self._payer).highest_micro_per_kwh
+        limits = (highest - self._population.shares.fees_micro_per_kwh).clip(max=band[-1]).tolist()
         wanted = {
             row: (wh, limits[row]) for row, wh in parts_wh.items() if wh and limits[row] in band
         }
@@ -146,10 +147,12 @@ class RequestAgents(HouseholdAgents):
         left_wh = list(self._expected_wh)
         for trade in trades:
             left_wh[trade.seller] -= trade.energy_wh
+        band, suggested = band_of(self._tariffs[index], self._payer), call.suggested_micro_per_kwh
+        lowest = self._compute_own_limits(index, self._payer).lowest_micro_per_kwh.tolist()
         offered = {
-            row: (wh, self._price(index, gate, row, call.suggested_micro_per_kwh))
+            row: (wh, max(lowest[row], self._price(index, gate, row, suggested)))
             for row, wh in enumerate(left_wh)
-            if wh > 0 and row not in requested
+            if wh > 0 and row not in requested and lowest[row] < band.stop
         }
         return await self._send(Kind.SUPPLY_OFFER, index, gate, offered)
 

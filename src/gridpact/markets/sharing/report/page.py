@@ -57,7 +57,6 @@ class SharingReport(MarketReport):
     """Report with the energy shared between members, and each member's gain."""
 
     rules = "members' feed-in is allocated to their consumption by a sharing key"
-    why_worse = "late corrections were settled at different prices"
     fee_payer = "the buyer pays it"
     charged = frozenset({LineKind.PURCHASE})
 
@@ -89,6 +88,13 @@ class SharingReport(MarketReport):
             f"{duration_text(self.result.scenario.slot_length_s)}. The feed-in is split "
             f"{_SPLIT[agreement_of(self.result.scenario).key]}."
         )
+
+    @property
+    def why_worse(self) -> str:
+        """Explanation of how a bill can be worse than without sharing."""
+        if self.result.scenario.own_tariffs:
+            return "their own supplier had a better price than the shared energy"
+        return "late corrections were settled at different prices"
 
     @property
     def price_rule(self) -> str:
