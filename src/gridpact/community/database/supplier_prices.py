@@ -3,47 +3,106 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_query
+from gridpact.community.tariffs.own_windows import format_own_windows, parse_own_windows
 
 if TYPE_CHECKING:
+    from datetime import datetime
     from pathlib import Path
     from sqlite3 import Connection
 
     from gridpact.community.tariffs.prices import Comparison
+    from gridpact.ledger.rules.time_of_day import Window
 
 
 class SupplierPrices(NamedTuple):
-    """A member's own comparison prices, for all days. None stands for the community's price."""
+    """The prices of a member's supplier, as entered. None stands for the community's price."""
 
     retail_micro_per_kwh: int | None = None
     """Price of energy from the supplier, with network charges and all taxes."""
     feed_in_micro_per_kwh: int | None = None
     """Price that the member gets for energy fed into the grid, without VAT."""
+    retail_windows: tuple[Window, ...] = ()
+    """The hours with another retail price; the first window that applies wins."""
+    feed_in_windows: tuple[Window, ...] = ()
 
-    def apply(self, prices: Comparison) -> Comparison:
-        """Return the community's comparison prices with the member's own in their place."""
-        retail, feed_in = self
+    def apply(self, prices: Comparison, at: datetime | None = None) -> Comparison:
+        """Return the community's comparison prices with the member's own in their place.
+
+        Args:
+            at: a slot's start in local time; by default a time outside the windows.
+        """
+        retail = self.retail_micro_per_kwh
+        feed_in = self.feed_in_micro_per_kwh
+        if at and (window := _find_window(self.retail_windows, at)):
+            retail = window.retail_micro_per_kwh
+        if at and (window := _find_window(self.feed_in_windows, at)):
+            feed_in = window.feed_in_micro_per_kwh
         return prices._replace(
             retail=prices.retail if retail is None else retail,
             feed_in=prices.feed_in if feed_in is None else feed_in,
         )
 
+    def to_json(self) -> dict[str, int | str | None]:
+        """Return the prices by field name, with the windows as people write them."""
+        return {
+            "retail_micro_per_kwh": self.retail_micro_per_kwh,
+            "feed_in_micro_per_kwh": self.feed_in_micro_per_kwh,
+            "retail_windows": format_own_windows(self.retail_windows),
+            "feed_in_windows": format_own_windows(self.feed_in_windows),
+        }
+
+
+def _find_window(windows: tuple[Window, ...], at: datetime) -> Window | None:
+    clock_s = 3600 * at.hour + 60 * at.minute
+    return next((window for window in windows if window.includes(at.date(), clock_s)), None)
+
+
+class SupplierHistory(NamedTuple):
+    """A member's prices over time."""
+
+    entries: tuple[tuple[date, SupplierPrices], ...] = ()
+    """The prices with their first days, in chronological order."""
+
+    def on(self, day: date) -> SupplierPrices:
+        """Return the prices of a day; before the first entry, they are the community's."""
+        begun = (prices for first_day, prices in reversed(self.entries) if first_day <= day)
+        return next(begun, SupplierPrices())
+
+    def replace_from(self, day: date, prices: SupplierPrices) -> SupplierHistory:
+        """Return the history with other prices from a day on."""
+        return SupplierHistory((*(item for item in self.entries if item[0] < day), (day, prices)))
+
 
 @cache_query
-def _read_all(db: Connection) -> dict[str, SupplierPrices]:
-    rows = db.execute("SELECT * FROM supplier_prices")
-    return {member: SupplierPrices(*prices) for member, *prices in rows}
+def _read_all(db: Connection) -> dict[str, SupplierHistory]:
+    histories: dict[str, SupplierHistory] = defaultdict(SupplierHistory)
+    rows = db.execute("SELECT * FROM supplier_prices ORDER BY first_day")
+    for member, first_day, retail, feed_in, *texts in rows:
+        windows = parse_own_windows(texts[0], "retail"), parse_own_windows(texts[1], "feed_in")
+        prices = SupplierPrices(retail, feed_in, *windows)
+        histories[member] = histories[member].replace_from(date.fromisoformat(first_day), prices)
+    return dict(histories)
+
+
+def read_supplier_history(folder: Path) -> defaultdict[str, SupplierHistory]:
+    """Return the histories by member id; a member that has entered no prices has an empty one."""
+    return defaultdict(SupplierHistory, _read_all(folder))
 
 
 def read_supplier_prices(folder: Path) -> defaultdict[str, SupplierPrices]:
-    """Return the prices by member id; a member that has entered none has empty ones."""
-    return defaultdict(SupplierPrices, _read_all(folder))
+    """Return the newest prices by member id, for forms. Comparisons need the history."""
+    newest = {member: history.on(date.max) for member, history in _read_all(folder).items()}
+    return defaultdict(SupplierPrices, newest)
 
 
-def save_supplier_prices(db: Connection, member: str, prices: SupplierPrices) -> None:
-    """Replace a member's prices. Empty ones leave no row."""
+def save_supplier_history(db: Connection, member: str, history: SupplierHistory) -> None:
+    """Replace all prices of a member."""
     db.execute("DELETE FROM supplier_prices WHERE member_id = ?", (member,))
-    if prices != SupplierPrices():
-        db.execute("INSERT INTO supplier_prices VALUES (?, ?, ?)", (member, *prices))
+    db.executemany(
+        "INSERT INTO supplier_prices VALUES (?, ?, ?, ?, ?, ?)",
+        ((member, day.isoformat(), *prices.to_json().values()) for day, prices in history.entries),
+    )

@@ -36,7 +36,7 @@ from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
 from gridpact.community.actions.payments.bank import RecordCashPayment, WriteOff
 from gridpact.community.actions.payments.opening_balances import SetOpeningBalances
 from gridpact.community.billing.issue_log import issued_documents
-from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.views.energy_history.service import History
 from gridpact.community.views.members.export import export_member
@@ -166,7 +166,7 @@ def test_a_member_enters_its_prices_which_are_exported_and_erased(books):
     with browse(books.folder) as client:
         for retail, status in (("28,5", 200), ("0.29", 422), ("285", 422), ("x", 422)):
             assert client.post("/me/supplier", data={"retail": retail}).status_code == status
-    assert read_supplier_prices(books.folder) == {"m1": (285_000, None)}
+    assert read_supplier_prices(books.folder) == {"m1": SupplierPrices(285_000)}
     with pytest.raises(InputError):
         books.apply(SetSupplierPrices("m1", feed_in_micro_per_kwh=-1))
     exported = export_member(books.office, Community(books.folder).list_members()[0])

@@ -15,7 +15,7 @@ from gridpact.community.database.manual_rows import delete_manual_rows
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.meter_names import save_meter_names
 from gridpact.community.database.requests import erase_findings
-from gridpact.community.database.supplier_prices import SupplierPrices, save_supplier_prices
+from gridpact.community.database.supplier_prices import SupplierHistory, save_supplier_history
 from gridpact.community.eda.events import erase_events
 from gridpact.community.findings import build_stop
 from gridpact.community.members.applications import erase_applications
@@ -110,7 +110,7 @@ def forget(office: Office, name: str, key: SigningKey, today: date | None = None
         erase_member(db, person.id)
         delete_manual_rows(db, person.id)
         save_meter_names(db, person.id, {})
-        save_supplier_prices(db, person.id, SupplierPrices())
+        save_supplier_history(db, person.id, SupplierHistory())
     compact_database(office.folder)
     documents = list_own_documents(office, person.id)
     paths = [

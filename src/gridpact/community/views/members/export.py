@@ -15,7 +15,7 @@ from gridpact.community.database.manual_rows import read_manual_rows
 from gridpact.community.database.meter_names import read_meter_names
 from gridpact.community.database.operator_totals import read_operator_totals
 from gridpact.community.database.replaced_values import read_replaced_values
-from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.eda.events import read_events
 from gridpact.community.member_types import Person
 from gridpact.community.members.applications import find_approved
@@ -66,7 +66,7 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         }
     folder = office.folder
     preferences = read_all_preferences(folder).get(person.id)
-    prices = read_supplier_prices(folder).get(person.id)
+    prices = read_supplier_history(folder)[person.id].entries
     shares = read_shares(folder).get(person.id)
     optional = {
         "shares": shares and describe_holder(person.id, person.member.party, shares),
@@ -88,7 +88,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             if member == person.id
         },
         "ended_holdings": read_ended_holdings(folder).get(person.id),
-        "supplier_prices": prices and prices._asdict(),
+        "supplier_prices": prices and prices[-1][1].to_json(),
+        "supplier_price_history": [{"first_day": day} | item.to_json() for day, item in prices],
         "meter_names": read_meter_names(folder).get(person.id),
         "operator_totals": [
             row._asdict() for row in read_operator_totals(folder) if row.member == person.id

@@ -1,21 +1,20 @@
-"""`community money` and `community supplier`: a member's summary and its comparison prices."""
+"""`community money` and `community supplier`: a member's summary and its supplier's prices."""
 
 from __future__ import annotations
 
+import sys
 from datetime import date, datetime
-from math import isfinite
 from typing import Annotated
 
 import typer
 
 from gridpact.apps.cli.office.books.reports import print_parts, print_records
-from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_office
 from gridpact.apps.cli.office.runner import Runner
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import get_price_unit
-from gridpact.core.units import MICRO_PER_CENT
 
 Member = Annotated[str, typer.Argument(help="Name, member number or id.")]
 _DAY = ["%Y-%m-%d"]
@@ -65,38 +64,57 @@ def supplier(
     folder: Folder,
     member: Member,
     retail: Annotated[
-        float | None, typer.Option(help="The supplier's ct/kWh, with network charges and taxes.")
+        str | None,
+        typer.Option(
+            metavar="CENTS",
+            help="The supplier's ct/kWh, with network charges and taxes. Hours with another price "
+            "follow, as in '28; 22:00-06:00 19; 17:00-21:00 mon-fri 42'.",
+        ),
     ] = None,
     feed_in: Annotated[
-        float | None, typer.Option(help="The ct/kWh that feed-in earns, without VAT.")
+        str | None,
+        typer.Option(
+            metavar="CENTS", help="The ct/kWh that feed-in earns, without VAT, in the same form."
+        ),
     ] = None,
     clear: Annotated[bool, typer.Option("--clear", help="Remove the stored prices.")] = False,
+    passphrase_file: Passphrase = None,
     as_json: Json = False,
 ) -> None:
-    """Show or enter a member's own comparison prices, which change no amount and no document.
+    """Show or enter the prices of a member's own supplier, with which savings are compared.
+
+    In a market with the term supplier_prices=own, the member trades at no worse prices.
 
     Example: `gridpact community supplier sonnfeld "Ada Moser" --retail 28.5`
     """
     from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
     from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
     from gridpact.community.members.directory import person_named, read_people
-    from gridpact.community.tariffs.prices import cents_text
+    from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
 
-    runner = Runner(command, folder, quiet=as_json)
+    runner = Runner(command, folder, passphrase_file, quiet=as_json)
     person = person_named(read_people(folder), member, "member")
-    prices = SupplierPrices() if clear else read_supplier_prices(folder)[person.id]
-    given = {"retail": retail, "feed_in": feed_in}
-    for name, cents in given.items():
-        if cents is not None:
-            if not isfinite(cents * MICRO_PER_CENT):
-                raise InputError([Problem(name, f"{cents} is not a price; give one such as 28.5")])
-            prices = prices._replace(**{f"{name}_micro_per_kwh": round(cents * MICRO_PER_CENT)})
-    if clear or retail is not None or feed_in is not None:
-        runner.run(SetSupplierPrices(person.id, *prices))
+    stored = SupplierPrices() if clear else read_supplier_prices(folder)[person.id]
+    options = {"retail": retail, "feed_in": feed_in}
+    given = {key: text for key, text in options.items() if text is not None}
+    if empty := [key for key, text in given.items() if not text.strip()]:
+        raise InputError([Problem(empty[0], "is empty; give a price such as 28.5, or --clear")])
+    outcome = None
+    if clear or given:
+        texts = format_supplier_prices(stored) | given
+        action = SetSupplierPrices.from_texts(person.id, **texts)
+        if (passphrase_file or sys.stdin.isatty()) and find_binding_day(runner.office, person):
+            _ = runner.session.key  # A wrong passphrase must change nothing.
+        outcome = runner.run(action)
+    prices = read_supplier_prices(folder)[person.id]
     if as_json:
-        print_json({"member": person.id, **prices._asdict(), "findings": runner.encode_findings()})
+        day = outcome.result.isoformat() if outcome and outcome.result else None
+        result = {"binds_from": day, "findings": runner.encode_findings()}
+        print_json({"member": person.id, **prices.to_json(), **result})
         return
     unit = get_price_unit(runner.office.settings.currency)
-    for label, price in zip(("retail", "feed-in"), prices, strict=True):
-        text = "the community's price" if price is None else f"{cents_text(price)} {unit}"
-        typer.echo(f"{label}: {text}")
+    for key, text in format_supplier_prices(prices).items():
+        shown = f"{text} {unit}" if text else "the community's price"
+        typer.echo(f"{key.replace('_', '-')}: {shown}")
+    if outcome:
+        typer.echo(str(outcome.summary))

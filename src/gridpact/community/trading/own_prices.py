@@ -1,0 +1,165 @@
+"""The ledger's records of the prices of members' own suppliers.
+
+The office's database has the prices as members enter them, and the records follow from it. The
+office's agents sign a record again whenever it differs, so a crash, a restore, a move and a new
+VAT rate need no steps of their own.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.community.database.supplier_prices import read_supplier_history
+from gridpact.community.members.directory import read_people
+from gridpact.community.office import MARKET, send_with_shared_keys
+from gridpact.community.settings import get_status_on
+from gridpact.community.tariffs.own_windows import format_own_windows, merge_windows
+from gridpact.community.tariffs.prices import cents_text
+from gridpact.community.trading.agents import may_sign_for, open_author
+from gridpact.core.units import PERMILLE, floor_divide
+from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.rules.own_prices import (
+    NO_OWN_PRICES,
+    OwnPrices,
+    SetOwnPrices,
+    find_first_unopened_day,
+    own_prices_key,
+)
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.rules.time_of_day import TimeOfDay
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submitter import TransactionRequest
+from gridpact.operations.local_clock import build_clock
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.database.supplier_prices import SupplierPrices
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.community.settings import Settings
+    from gridpact.ledger.rules.terms import MarketTerms
+    from gridpact.node.signer.keyfile import SigningKey
+    from gridpact.operations.view import LedgerView
+
+
+def format_supplier_prices(prices: SupplierPrices) -> dict[str, str]:
+    """Return `retail` and `feed_in` as people enter them; the community's price is empty."""
+    texts = {}
+    for key, price, windows in (
+        ("retail", prices.retail_micro_per_kwh, prices.retail_windows),
+        ("feed_in", prices.feed_in_micro_per_kwh, prices.feed_in_windows),
+    ):
+        parts = ("" if price is None else cents_text(price), format_own_windows(windows))
+        texts[key] = "; ".join(filter(None, parts))
+    return texts
+
+
+def do_prices_bind(terms: MarketTerms) -> bool:
+    """Return whether own prices bind under some terms, which needs members to have a supplier."""
+    return terms.binds_own_prices and bool(terms.own_supplier)
+
+
+def find_next_day(view: LedgerView) -> date | None:
+    """Return the day from which a record that is signed now holds; None if nobody trades."""
+    history = view.get(terms_key(MARKET), TermsHistory)
+    if history is None or not history.terms[0].has_trading:
+        return None
+    return date.fromisoformat(find_first_unopened_day(view, MARKET) or history.terms[0].first_day)
+
+
+def find_binding_terms(view: LedgerView, now_s: int | None = None) -> MarketTerms | None:
+    """Return the first terms under which a record that is signed now binds, or None.
+
+    Args:
+        now_s: if given, the proposals that are open then count too. A day can open in the very
+            block that enacts one.
+    """
+    history = view.get(terms_key(MARKET), TermsHistory)
+    if history is None or (day := find_next_day(view)) is None:
+        return None
+    coming = history.terms[history.terms.index(history.on(day.isoformat())) :]
+    for proposal in list_proposals(view):
+        if now_s is not None and proposal.is_open(now_s):
+            coming += proposal.request.changes.terms
+    return next(filter(do_prices_bind, coming), None)
+
+
+def find_binding_day(office: Office, person: Person) -> date | None:
+    """Return the day from which prices that the office enters now bind; None if they do not."""
+    terms = find_binding_terms(office.view)
+    if terms is None or not may_sign_for(office, person):
+        return None
+    return max(date.fromisoformat(terms.first_day), find_next_day(office.view) or date.min)
+
+
+def build_record(
+    settings: Settings, terms: MarketTerms, person: Person, prices: SupplierPrices, day: date
+) -> OwnPrices:
+    """Return the record of a member's prices for a day.
+
+    Raises:
+        InputError: the tax profile has no rate on that day.
+        ValueError: the prices have windows, and the clocks follow no yearly rule.
+    """
+    status = get_status_on(person.member.vat_timeline, day)
+    gross_permille = PERMILLE + settings.get_vat_permille(day, status)
+
+    # Only retail prices include VAT. A seller gets its own VAT on top, whoever buys.
+    def remove_vat(price: int | None) -> int | None:
+        # Rounding down keeps the price with the community's VAT at or below the supplier's.
+        return price and floor_divide(price * PERMILLE, gross_permille)
+
+    windows = tuple(
+        replace(window, retail_micro_per_kwh=remove_vat(window.retail_micro_per_kwh))
+        for window in merge_windows(prices.retail_windows, prices.feed_in_windows)
+    )
+    time_of_day = None
+    if windows:
+        clock = build_clock(terms.time_zone, date.fromisoformat(terms.first_day))
+        time_of_day = TimeOfDay(clock, windows)
+    retail = remove_vat(prices.retail_micro_per_kwh)
+    return OwnPrices(retail, prices.feed_in_micro_per_kwh, time_of_day, ())
+
+
+def build_records(
+    folder: Path, settings: Settings, terms: MarketTerms, day: date
+) -> dict[str, OwnPrices]:
+    """Return the records for a day by member id, for the members that have entered prices."""
+    histories = read_supplier_history(folder)
+    return {
+        person.id: build_record(settings, terms, person, histories[person.id].on(date.max), day)
+        for person in read_people(folder)
+        if person.id in histories
+    }
+
+
+def is_signed(view: LedgerView, member: str, record: OwnPrices) -> bool:
+    """Return whether the ledger has this record for a member."""
+    return record == (view.get(own_prices_key(member, MARKET), OwnPrices) or NO_OWN_PRICES)
+
+
+def sign_records(office: Office, key: SigningKey) -> None:
+    """Sign the records that differ from the stored prices, if these bind on a coming day.
+
+    Raises:
+        InputError: the ledger rejected a record.
+        NodeDownError: the node cannot commit.
+    """
+    view = office.view
+    terms = find_binding_terms(view)
+    if terms is None or (day := find_next_day(view)) is None:
+        return
+    records = build_records(office.folder, office.settings, terms, day)
+    requests = [
+        TransactionRequest(open_author(person, key), Kind.OWN_PRICES, SetOwnPrices(MARKET), record)
+        for person in read_people(office.folder)
+        if (record := records.get(person.id)) and not is_signed(view, person.id, record)
+        if may_sign_for(office, person)
+    ]
+    if requests:
+        send_with_shared_keys(office.folder, requests)
+        office.read()
