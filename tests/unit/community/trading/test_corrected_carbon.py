@@ -36,7 +36,8 @@ def test_a_correction_changes_the_carbon_of_all_consumers_and_can_be_undone(tmp_
     assert read_grams(folder, "m3") == (bens, bens)
     assert read_grams(folder, "m1") == (bens + 600, bens + 600)
     notes = note_market(Office.open(folder), "m1", "invoice", [], [Day(day(1), 0, 0)])
-    assert any("9.0 kg" in str(note) for note in notes)
+    (figures,) = (note.parameters for note in notes if "location" in note.parameters)
+    assert figures == {"location": 9, "market": 9}
 
     run("community", "import", folder, day_file(tmp_path, day(1)))
     assert read_grams(folder, "m1") == (first, first)
