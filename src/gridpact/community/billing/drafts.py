@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from calendar import monthrange
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from datetime import timedelta
 from itertools import groupby
@@ -14,11 +14,11 @@ import numpy as np
 from msgspec import UNSET, UnsetType
 
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
-from gridpact.community.invoicing.types import Adjustment, Item
+from gridpact.community.invoicing.types import Adjustment, ComparedPart, Item
 from gridpact.community.readings.series import FED_IN
 from gridpact.community.tariffs.fees import FeeCharge, charge_whole_months
 from gridpact.community.tariffs.prices import SHARED_CENTS, Comparison, micro_per_kwh
-from gridpact.core.text.translation import Message, Translator
+from gridpact.core.text.translation import Energy, Message, Translator
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT, floor_divide, money_nano
 
 if TYPE_CHECKING:
@@ -124,6 +124,9 @@ class ComparedEnergy(NamedTuple):
     energy_wh: int
     prices: Comparison
     vat: Vat = NO_VAT
+    net_nano: int = 0
+    source: Literal["own", "common"] | None = None
+    """Set if the prices are those that the ledger's lines name, and not those of the whole day."""
 
 
 def fee_rows(
@@ -260,10 +263,51 @@ class Writer:
             payout_file=self.payout_file or UNSET,
             community_holder=self.account_holder if has_other_holder else UNSET,
             network_fee_micro_per_kwh=fee if energy_wh > 0 else UNSET,
+            compared_parts=self._sum_parts(compared) if _has_slot_prices(compared) else UNSET,
+        )
+
+    def _sum_parts(self, compared: Sequence[ComparedEnergy]) -> tuple[ComparedPart, ...]:
+        """Add up the energy with the same prices and VAT; corrections and months stay apart."""
+        groups: dict[object, list[ComparedEnergy]] = defaultdict(list)
+        for part in sorted(compared, key=lambda part: part.day):
+            span = part.day < self.first_day, part.day.replace(day=1)
+            groups[span, part.vat, part.prices, part.source].append(part)
+        return tuple(
+            ComparedPart(
+                first_day=group[0].day,
+                last_day=group[-1].day,
+                energy_wh=energy_wh,
+                net_nano=sum(part.net_nano for part in group),
+                rate_permille=group[0].vat.rate_permille,
+                prices_micro_per_kwh=group[0].prices[:],
+                is_own=group[0].source == "own",
+            )
+            for group in groups.values()
+            if (energy_wh := sum(part.energy_wh for part in group))
         )
 
     def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
-        """Name the comparison prices, with the first billed day of each if they change."""
+        """Name the comparison prices."""
+        note = self._note_by_energy if _has_slot_prices(compared) else self._note_by_day
+        notes = note(kind, compared)
+        if any(part.vat.rate_permille for part in compared):
+            notes[-1] += " " + self.translator.render(VAT_IN_COMPARISON[kind])
+        return notes
+
+    def _note_by_energy(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
+        """Name each price with its energy, from which a member can recompute the saving."""
+        energies_wh: Counter[str] = Counter()
+        for part in self._sum_parts(compared):
+            prices = Comparison(*part.prices_micro_per_kwh)
+            energies_wh[self._note_comparison(kind, prices)] += part.energy_wh
+        return [
+            self.translator.gettext("For {energy}: {note}", energy=Energy(energy_wh), note=note)
+            for note, energy_wh in energies_wh.most_common()
+            if energy_wh
+        ]
+
+    def _note_by_day(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
+        """Name the prices, with the first billed day of each if they change."""
         ordered = sorted(compared, key=lambda part: part.day)
         # Formatting is slow, so each run of days with the same prices is formatted once.
         changes = (next(parts) for _, parts in groupby(ordered, lambda part: part.prices))
@@ -273,15 +317,12 @@ class Writer:
                 changes, lambda part: self._note_comparison(kind, part.prices)
             )
         ]
-        notes = [
+        return [
             self.translator.gettext("From {day}: {note}", day=day, note=note)
             if len(starts) > 1
             else note
             for note, day in starts
         ]
-        if any(part.vat.rate_permille for part in compared):
-            notes[-1] += " " + self.translator.render(VAT_IN_COMPARISON[kind])
-        return notes
 
     def _note_comparison(self, kind: Kind, prices: Comparison) -> str:
         """Name the prices with which a document compares the community's."""
@@ -302,6 +343,10 @@ class Writer:
             price=format_price(prices.retail),
             network_fee=format_price(prices.network_fee),
         )
+
+
+def _has_slot_prices(compared: Sequence[ComparedEnergy]) -> bool:
+    return any(part.source for part in compared)
 
 
 def average_network_fee(parts: Sequence[tuple[int, Comparison]]) -> int:

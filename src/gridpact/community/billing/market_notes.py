@@ -13,6 +13,7 @@ from gridpact.ledger.carbon.corrections import corrected_carbon_key, read_correc
 from gridpact.ledger.carbon.intensities import intensities_key
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.days.trading import PRO_RATA_SINCE
+from gridpact.ledger.rules.own_prices import own_prices_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
 
 if TYPE_CHECKING:
@@ -31,14 +32,26 @@ def note_market(
     if "energy" in items:
         yield Message("Energy prices are means, weighted by the energy of each interval.")
     if "grid-energy" not in items:
-        yield from _note_grid_energy(office, kind, days)
+        yield from _note_grid_energy(office, member, kind, days)
     if kind == "invoice":
         yield from _note_origin(office, member, days)
 
 
-def _note_grid_energy(office: Office, kind: Kind, days: Sequence[Day]) -> Iterator[Message]:
+def _note_grid_energy(
+    office: Office, member: str, kind: Kind, days: Sequence[Day]
+) -> Iterator[Message]:
     """State the energy that the member settles with its own supplier, at the market's tariffs."""
     if not (energy_wh := sum(day.grid_wh for day in days)):
+        return
+    if not _has_standing_prices(office, member, days):  # No line has this energy by price.
+        if kind == "invoice":
+            yield Message(
+                "Your own supplier bills {energy} from the grid.", energy=Energy(energy_wh)
+            )
+        else:
+            yield Message(
+                "Your own buyer pays for {energy} fed into the grid.", energy=Energy(energy_wh)
+            )
         return
     amount_nano = 0
     for day in days:
@@ -61,6 +74,16 @@ def _note_grid_energy(office: Office, kind: Kind, days: Sequence[Day]) -> Iterat
             energy=energy,
             amount=amount,
         )
+
+
+def _has_standing_prices(office: Office, member: str, days: Sequence[Day]) -> bool:
+    """Return whether neither windows nor the member's own prices apply on any of the days."""
+    has_own = own_prices_key(member, office.market.market) in office.entries
+    history = office.terms
+    return not any(
+        terms.time_of_day or (has_own and terms.binds_own_prices)
+        for terms in (history.on(day.day.isoformat()) for day in days)
+    )
 
 
 def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[Message]:

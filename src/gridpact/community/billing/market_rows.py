@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Literal, get_args
 from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh, get_subject
 from gridpact.community.billing.drafts import GRID_LINES, Row
 from gridpact.community.invoicing.types import Item
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
 from gridpact.ledger.allowances.fines import FINES, MG_PER_ALLOWANCE, REFUNDS, SHARES
+from gridpact.ledger.billing.line_details import parse_hours
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -73,24 +74,38 @@ def sum_market_rows(
         for item, subject in product(get_args(Item), ("", *_OWN_ROWS)):
             if not (group := groups[(purpose, item), subject]):
                 continue
-            text = _OWN_ROWS[subject] if subject else _TEXTS[purpose, item]
-            if name == period:
-                for label, part in _split_shared(group, text, item):
-                    rows += _price(part, label, purpose, item, vat, translator)
-                continue
-            span_name = translator.format_period(*calendar.days_of(name))
-            reversals, replacements = _split_corrections(group)
-            before = Message(
-                "Correction of {period}: {item} (old amount)", period=span_name, item=text
-            )
-            after = Message(
-                "Correction of {period}: {item} (new amount)", period=span_name, item=text
-            )
-            corrections += _price(reversals, before, purpose, item, vat, translator)
-            corrections += _price(replacements, after, purpose, item, vat, translator)
+            whole = _OWN_ROWS[subject] if subject else _TEXTS[purpose, item]
+            for text, timed in _split_windows(group, whole):
+                if name == period:
+                    for label, part in _split_shared(timed, text, item):
+                        rows += _price(part, label, purpose, item, vat, translator)
+                    continue
+                span_name = translator.format_period(*calendar.days_of(name))
+                reversals, replacements = _split_corrections(timed)
+                before = Message(
+                    "Correction of {period}: {item} (old amount)", period=span_name, item=text
+                )
+                after = Message(
+                    "Correction of {period}: {item} (new amount)", period=span_name, item=text
+                )
+                corrections += _price(reversals, before, purpose, item, vat, translator)
+                corrections += _price(replacements, after, purpose, item, vat, translator)
     if len({row.vat for row in rows}) == 1:  # only a change of the VAT rate needs dates
         rows = [row._replace(first_day=None, last_day=None) for row in rows]
     return rows + corrections
+
+
+def _split_windows(
+    lines: Sequence[BillLine], text: Message
+) -> Iterator[tuple[Message, Sequence[BillLine]]]:
+    """Give grid energy and network fees a row for each window that has a price of its own."""
+    groups: dict[tuple[str, int], list[BillLine]] = defaultdict(list)
+    for line in lines:
+        hours = parse_hours(line)
+        # Windows of different weekdays can have the same hours.
+        groups[hours, line.price_sum_micro_per_kwh if hours else 0].append(line)
+    for (hours, _), group in sorted(groups.items()):
+        yield join_messages(", ", text, hours.replace("-", "\N{EN DASH}")), group
 
 
 def _split_shared(

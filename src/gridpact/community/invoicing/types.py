@@ -198,6 +198,22 @@ class Day:
     """The remaining energy, which was bought from the member's supplier or sold to the grid."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ComparedPart:
+    """The energy between members that a document compares with one price of a supplier."""
+
+    first_day: date
+    last_day: date
+    energy_wh: int
+    net_nano: int
+    """The billed amount without VAT."""
+    rate_permille: int
+    prices_micro_per_kwh: tuple[int, int, int]
+    """The retail price, the feed-in price and the network fee; only the second is without VAT."""
+    is_own: bool
+    """Whether these are the member's own prices, which bound in the market."""
+
+
 @dataclass(frozen=True, slots=True)
 class SetOff:
     """The part of a total that is settled against a document in the opposite direction."""
@@ -321,6 +337,8 @@ class Document:
     """
     other_saved_cents: int | UnsetType = UNSET
     """The saving after fees on the member's other documents of the period."""
+    compared_parts: tuple[ComparedPart, ...] | UnsetType = UNSET
+    """Set if a market's price windows or the member's own prices decide `elsewhere_cents`."""
 
     def drop_figures(self) -> Document:
         """Return the document as earlier versions wrote it, with a comparison before fees."""

@@ -25,6 +25,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import floor_divide, split_by_largest_remainder
 from gridpact.ledger.allowances.corrections import count_members, follow_billed_day
+from gridpact.ledger.billing.line_details import list_slot_details
 from gridpact.ledger.billing.lines import (
     ENERGY_KINDS,
     add_refund,
@@ -259,11 +260,13 @@ def _compute_billing(
     penalties = reassess_penalties(draft, name, readings, divided)
     before = read_by_member(draft, "member-day", name, day, MemberDay)
     goods = read_by_member(draft, GOODS_DAY, name, day, GoodsDay)
+    starts_s = [slot.start_s for slot in prices.slots]
     members, posted = {}, {}
     for owner in sorted({*corrected, *before, *goods, *map(owner_of, draft.group(f"bill/{day}"))}):
         settled_lines = sum_energy_lines(name, prices, settled.get(owner, []))
         shares = corrected.get(owner, [])
-        lines = sum_energy_lines(name, prices, shares)
+        details = list_slot_details(draft, name, owner, day, starts_s, shares)
+        lines = sum_energy_lines(name, prices, shares, details)
         others = sum_other_lines(name, day, _read_daily_bills(draft, owner, day), settled_lines)
         lines += others
         settled_lines = _select_posted(settled_lines + others, version)

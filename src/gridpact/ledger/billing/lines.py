@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import repeat
 
 from gridpact.core.model import Bill, BillLine, LineKind, Side
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.allowances.fines import PENALTY_PARTS
+from gridpact.ledger.billing.line_details import SlotDetails
 from gridpact.ledger.days.corrections import SlotShare
 from gridpact.ledger.days.goods import GoodsDay, GoodsSum
 from gridpact.ledger.days.penalties import Reassessment
@@ -24,7 +26,7 @@ ENERGY_KINDS = (
 )
 """Line kinds that follow from the readings, and that a correction can therefore change."""
 _Row = tuple[LineKind, str, int, int]
-"""The kind of a line, the last part of its reference, its energy and its amount."""
+"""The kind of a line, the end of its reference, its energy and its amount."""
 
 
 def get_part(line: BillLine) -> str:
@@ -32,25 +34,35 @@ def get_part(line: BillLine) -> str:
     return line.reference.rpartition(".")[2]
 
 
-def sum_energy_lines(market: str, prices: DayPrices, shares: Sequence[SlotShare]) -> list[BillLine]:
-    """Return the lines for a member's energy of a day, each with its mean price."""
+def sum_energy_lines(
+    market: str,
+    prices: DayPrices,
+    shares: Sequence[SlotShare],
+    details: Sequence[SlotDetails] = (),
+) -> list[BillLine]:
+    """Return the lines for a member's energy of a day, each with its mean price.
+
+    Args:
+        details: those of each share, which split the lines without changing their sums.
+    """
     rows: list[_Row] = []
-    for tariff, energy, bought, sold in shares:
-        for kind, exchange in ((LineKind.PURCHASE, bought), (LineKind.SALE, sold)):
-            rows.append((kind, "traded", exchange.traded_wh, exchange.traded_nano))
-            rows.append((kind, "shared", exchange.shared_wh, exchange.shared_nano))
+    for share, detail in zip(shares, details or repeat(SlotDetails()), strict=False):
+        tariff, energy, bought, sold = share
+        sides = (LineKind.PURCHASE, bought, detail.purchase), (LineKind.SALE, sold, detail.sale)
+        for kind, exchange, prefix in sides:
+            rows.append((kind, prefix + "traded", exchange.traded_wh, exchange.traded_nano))
+            rows.append((kind, prefix + "shared", exchange.shared_wh, exchange.shared_nano))
         if prices.own_supplier:
             continue
         for side, energy_wh in ((Side.BID, bought.total_wh), (Side.OFFER, sold.total_wh)):
             if fee := fee_micro_per_kwh(prices.payer, side, tariff):
-                rows.append(
-                    (LineKind.NETWORK_FEE, "network", energy_wh, -money_nano(fee, energy_wh))
-                )
+                part = detail.network_fee + "network"
+                rows.append((LineKind.NETWORK_FEE, part, energy_wh, -money_nano(fee, energy_wh)))
         import_wh, export_wh = energy.import_wh - bought.total_wh, energy.export_wh - sold.total_wh
         import_nano = -money_nano(tariff.retail_micro_per_kwh, import_wh)
         export_nano = money_nano(tariff.feed_in_micro_per_kwh, export_wh)
-        rows.append((LineKind.GRID_IMPORT, "grid", import_wh, import_nano))
-        rows.append((LineKind.GRID_EXPORT, "grid", export_wh, export_nano))
+        rows.append((LineKind.GRID_IMPORT, detail.grid_import + "grid", import_wh, import_nano))
+        rows.append((LineKind.GRID_EXPORT, detail.grid_export + "grid", export_wh, export_nano))
     return _sum_rows(market, prices.day, rows)
 
 

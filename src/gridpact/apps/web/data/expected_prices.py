@@ -18,6 +18,7 @@ from gridpact.core.model import FeePayer, Phase, SlotState, SlotTariff
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.days.types import Membership, membership_key, midnight_s
 from gridpact.ledger.rules.keys import slot_key, tariff_key
+from gridpact.ledger.rules.own_prices import get_own_tariff
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.settlement.network_fees import price_limits
 
@@ -151,15 +152,17 @@ class ExpectedPrices:
         if slot and is_cleared and (self.shows_everything or slot.trades >= MEMBERS_MIN):
             price = slot.turnover_nano / slot.traded_wh
         price = min(max(price, lowest), highest)
-        local = price + tariff.network_fee_micro_per_kwh
-        return local, tariff.retail_micro_per_kwh, tariff.feed_in_micro_per_kwh
+        own = get_own_tariff(self.view, market, self.member, start_s, tariff)
+        # A member whose supplier is cheaper stays out, and so pays its supplier's price.
+        local = min(price + tariff.network_fee_micro_per_kwh, own.retail_micro_per_kwh)
+        return local, own.retail_micro_per_kwh, own.feed_in_micro_per_kwh
 
     def _find_tariff(self, market: str, start_s: int) -> SlotTariff | None:
         """Return the tariff of a slot that is not open: published, standing or yesterday's."""
         if tariff := self.view.get(tariff_key(market, start_s), SlotTariff):
             return tariff
         if (terms := get_terms(self.view, market, start_s)) and terms.has_trading:
-            return terms.build_tariff(terms.first_day)
+            return terms.build_slot_tariff(terms.first_day, start_s)
         earlier = self.view.get(slot_key(market, start_s - 24 * SECONDS_PER_HOUR), SlotState)
         return earlier.tariff if earlier else None
 

@@ -72,6 +72,7 @@ _SENTENCES = (
 )
 _NOTES = (
     Message("From {day}: {note}", day=_VALUE, note=_TEXT),
+    Message("For {energy}: {note}", energy=_VALUE, note=_TEXT),
     Message("Compared with {price}, which the grid pays for energy fed in.", price=_VALUE),
     Message(
         "Compared with {price} from your own supplier, "
@@ -109,6 +110,8 @@ _NOTES = (
         energy=_VALUE,
         amount=_VALUE,
     ),
+    Message("Your own supplier bills {energy} from the grid.", energy=_VALUE),
+    Message("Your own buyer pays for {energy} fed into the grid.", energy=_VALUE),
     Message(
         "Green certificates retired for you: {energy} of {total} consumed.",
         energy=_VALUE,

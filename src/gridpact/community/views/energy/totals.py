@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -10,7 +11,7 @@ from msgspec.structs import replace
 
 from gridpact.community.billing.bill_items import get_energy_wh
 from gridpact.community.views.energy.day_table import BOUGHT, OWN_SOLAR, SOLD
-from gridpact.community.views.energy.savings import gain_nano
+from gridpact.community.views.energy.savings import add_slot_prices, gain_nano
 from gridpact.community.views.energy.types import MeteredEnergy, Totals, add_totals
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
@@ -20,6 +21,7 @@ from gridpact.ledger.carbon.corrections import read_corrected_carbon
 from gridpact.ledger.carbon.days import get_carbon_day
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.own_prices import get_own_tariff
 
 if TYPE_CHECKING:
     from gridpact.community.settings import Settings
@@ -97,6 +99,10 @@ def compute_totals(
             days=1,
             estimated_days=int(is_estimated),
         )
+        if office is not None:
+            with suppress(InputError, KeyError):  # Without the tax rate, no saving is claimed.
+                vat = office.vat[member]
+                totals[member] = add_slot_prices(totals[member], lines, office.settings, vat)
     return totals
 
 
@@ -175,6 +181,7 @@ def _compare_with_tariff_nano(
     exchanges = table.members[member][[BOUGHT, SOLD]].T.tolist()
     for (start_s, _), (bought_wh, sold_wh) in zip(table.times, exchanges, strict=True):
         if slot := source.view.get(slot_key(source.market.market, start_s), SlotState):
-            saved_nano += money_nano(slot.tariff.retail_micro_per_kwh, bought_wh)
-            saved_nano -= money_nano(slot.tariff.feed_in_micro_per_kwh, sold_wh)
+            tariff = get_own_tariff(source.view, source.market.market, member, start_s, slot.tariff)
+            saved_nano += money_nano(tariff.retail_micro_per_kwh, bought_wh)
+            saved_nano -= money_nano(tariff.feed_in_micro_per_kwh, sold_wh)
     return saved_nano

@@ -42,6 +42,7 @@ from gridpact.core.model import (
     SharedEnergy,
 )
 from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.billing.line_details import list_slot_details
 from gridpact.ledger.billing.lines import add_refund, sum_energy_lines, sum_other_lines
 from gridpact.ledger.days.corrections import SlotShare, divide_day
 from gridpact.ledger.days.intervals import DayReadings, locate_slot, slot_wh
@@ -114,7 +115,7 @@ def _divide_records(
             credited = source.read_lines("credit", member, BillLine)
             table.revised.update(index_of[start_s] for start_s in _list_revised(credited))
         own = [
-            *sum_energy_lines(name, prices, shares),
+            *_sum_shares(source, member, prices, shares),
             *sum_other_lines(name, source.day, daily, sum_energy_lines(name, prices, settled)),
         ]
         lines[member] = add_refund(name, source.day, own, penalties.get(member))
@@ -128,8 +129,17 @@ def _divide_device_day(source: DaySource, table: DayTable) -> dict[str, Sequence
     lines: dict[str, Sequence[BillLine]] = {}
     for member, shares in divide_device_readings(source, readings, table.times).items():
         table.members[member] = np.array([*map(_to_column, shares)], dtype=np.int64).T.copy()
-        lines[member] = sum_energy_lines(name, prices, shares)
+        lines[member] = _sum_shares(source, member, prices, shares)
     return lines
+
+
+def _sum_shares(
+    source: DaySource, member: str, prices: DayPrices, shares: Sequence[SlotShare]
+) -> list[BillLine]:
+    """Return a member's lines as billing writes them, with the prices for its saving."""
+    name = source.market.market
+    details = list_slot_details(source.view, name, member, source.day, source.slot_starts, shares)
+    return sum_energy_lines(name, prices, shares, details)
 
 
 def _load_day(source: DaySource) -> Draft:

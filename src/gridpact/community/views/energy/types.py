@@ -44,6 +44,17 @@ class Totals(Struct, frozen=True, gc=False):
     """Number of summed days, counted once for each member."""
     estimated_days: int = 0
     """Number of those days with an estimated or provisional reading."""
+    retail_excess_nano: int = 0
+    """Value of `bought_wh` at the retail price of each slot, less that at the day's standing price.
+
+    It includes VAT. Only a market's price windows and a member's binding prices cause any.
+    """
+    network_fee_excess_nano: int = 0
+    """The same difference for the network fee within the retail price."""
+    feed_in_excess_nano: int = 0
+    """The same difference for `sold_wh` at the feed-in price, without VAT."""
+    own_price_days: int = 0
+    """Number of days whose energy is compared with the member's binding prices."""
 
     @property
     def grid_import_wh(self) -> int:

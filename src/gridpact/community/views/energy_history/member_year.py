@@ -104,11 +104,10 @@ def _price_day(
     snapshot: Snapshot, member: str, day: date, slots: list[Slot]
 ) -> Iterator[PricedHour]:
     settings, vat_permille = snapshot.office.settings, 0
-    common = settings.prices.get_comparison(day)
     with suppress(InputError):  # `close` reports a missing tax rate.
-        common, vat_permille = settings.get_comparison(day), settings.get_vat_permille(day)
-    retail, feed_in, network_fee = snapshot.money.supplier_prices[member].apply(common)
+        vat_permille = settings.get_vat_permille(day)
     for slot in slots:
+        retail, feed_in, network_fee = snapshot.money.get_comparison(member, day, slot.start_s)
         paid_nano = slot.paid_nano * (1 + vat_permille / PERMILLE) + slot.bought_wh * network_fee
         saved_nano = slot.bought_wh * retail - paid_nano
         gained_nano = slot.earned_nano - slot.sold_wh * feed_in

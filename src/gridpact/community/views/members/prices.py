@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import date, timedelta
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, get_args
 
 from gridpact.community.billing.agreed_fees import get_billed_fees
 from gridpact.community.billing.drafts import NO_VAT
@@ -15,6 +15,8 @@ from gridpact.community.settings import get_status_on
 from gridpact.community.tariffs.fees import charge_one_off
 from gridpact.community.tariffs.prices import GRID_KEYS, get_fee_micro, get_grid_price, get_price
 from gridpact.community.tariffs.steps import convert_tariffs
+from gridpact.community.tariffs.time_of_day import TimePrice, Weekday
+from gridpact.community.tariffs.window_notation import format_hours, format_times
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import LAST_DATE
@@ -22,8 +24,8 @@ from gridpact.energy.tables.calendar import LAST_DATE
 if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Vat
     from gridpact.community.member_types import Holding, Person
-    from gridpact.community.tariffs.time_of_day import TimePrice
     from gridpact.community.views.snapshot import Snapshot
+    from gridpact.ledger.rules.time_of_day import Window
 
 _PAY, _GET = Message("You pay for shared energy"), Message("You get for shared energy")
 _GRID_LABELS = Message("You pay for energy from the grid"), Message("You get for your surplus")
@@ -83,11 +85,18 @@ def list_member_prices(snapshot: Snapshot, person: Person, today: date) -> list[
     return [*sorted(lines.values(), key=lambda line: line.item.per != "kwh"), *one_off]
 
 
+def _convert_window(window: Window) -> TimePrice:
+    """Return the times of a market's window as a table of the settings, without prices."""
+    weekdays = tuple(get_args(Weekday)[index] for index in window.weekdays)
+    return TimePrice(format_hours(window), {}, 0, weekdays=weekdays, months=window.months)
+
+
 class _MemberPrices:
     def __init__(self, snapshot: Snapshot, person: Person) -> None:
         self._people, self._person, self._member = snapshot.people, person, person.member
         self._settings, self._mode = snapshot.office.billed_settings, get_mode(snapshot.office)
         self.fees = get_billed_fees(snapshot.office)
+        self._office = snapshot.office
         self._contracts = [
             contract
             for contract in list_contracts(snapshot.office)
@@ -194,12 +203,22 @@ class _MemberPrices:
 
     def _list_market_limits(self, holdings: list[Holding], day: date) -> Iterator[_Entry]:
         limits = self._settings.prices.get_comparison(day)
+        time_of_day = self._office.terms.on(day.isoformat()).time_of_day
+        windows = time_of_day.windows if time_of_day else ()
         if any(own.takes for own in holdings):
             label = Message("Highest market price, with the network fee")
             yield ("highest",), Item(label), self.sell(limits.retail, day)
+            for window in windows:
+                if (price := window.retail_micro_per_kwh) is not None:
+                    item = Item(label, hours=_convert_window(window))
+                    yield ("highest", format_times(window)), item, self.sell(price, day)
         if any(own.gives for own in holdings):
             label = Message("Lowest market price for your feed-in")
             yield ("lowest",), Item(label), self._buy(limits.feed_in, day)
+            for window in windows:
+                if (price := window.feed_in_micro_per_kwh) is not None:
+                    item = Item(label, hours=_convert_window(window))
+                    yield ("lowest", format_times(window)), item, self._buy(price, day)
 
     def _list_contract_prices(self, day: date) -> Iterator[_Entry]:
         for contract in self._contracts:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec import UNSET
 
 from gridpact.community.billing.drafts import average_network_fee
-from gridpact.community.tariffs.prices import get_grid_price
+from gridpact.community.tariffs.prices import Comparison, get_grid_price
 from gridpact.community.views.summary.types import Saving
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT, PERMILLE
@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from datetime import date
 
-    from gridpact.community.database.supplier_prices import SupplierPrices
-    from gridpact.community.invoicing.types import Document, Line
-    from gridpact.community.tariffs.prices import Comparison, Prices
+    from gridpact.community.database.supplier_prices import SupplierHistory
+    from gridpact.community.invoicing.types import ComparedPart, Document, Line
+    from gridpact.community.tariffs.prices import Prices
 
 _PRICE_STEP_MICRO = 1000
 """The precision of a price that is derived from a rounded total: a tenth of a cent."""
@@ -36,6 +36,10 @@ class Supply(NamedTuple):
     net_cents: Fraction | int
     rate_permille: int
     prices: Comparison
+    is_by_slot: bool = False
+    """Whether other supplies of the same days may have other prices."""
+    is_own: bool = False
+    """Whether the prices are the member's binding ones, which nothing replaces."""
 
     @property
     def elsewhere_nano(self) -> Fraction | int:
@@ -48,7 +52,7 @@ class Comparer(NamedTuple):
 
     list_prices: Callable[[date, date], Sequence[tuple[date, date, Comparison]]]
     """Divides a range into runs of days with the same comparison prices of the community."""
-    own: SupplierPrices
+    history: SupplierHistory
     get_sales_rate: Callable[[date], int]
     """Returns the VAT on the member's sales of a day, in permille."""
     prices: Prices
@@ -56,15 +60,18 @@ class Comparer(NamedTuple):
     def compare(self, document: Document, *, is_sale: bool) -> tuple[Saving, list[Supply]]:
         """Return a document's saving, and the supplies on which it rests."""
         lines = tuple(line for line in document.lines if self._counts(document, line))
-        supplies = [
+        parts = document.compared_parts or ()
+        supplies = [_convert_part(part, is_sale=is_sale) for part in parts]
+        supplies += (
             supply
             for line in lines
-            if line.is_energy or (line.adjustment and line.is_supply)
+            if (line.is_energy and not parts) or (line.adjustment and line.is_supply)
             for supply in self._split(document, line, is_sale=is_sale)
-        ]
-        own_price = self.own.feed_in_micro_per_kwh if is_sale else self.own.retail_micro_per_kwh
+        )
+        changed = [self._apply_own_prices(supply) for supply in supplies]
+        supplies = [own or supply for own, supply in zip(changed, supplies, strict=True)]
         # An invoice between members states only its buyer's comparison.
-        is_stated = own_price is None and is_sale == (document.kind == "self_billed")
+        is_stated = not any(changed) and is_sale == (document.kind == "self_billed")
         elsewhere_cents = _sum_elsewhere_cents(supplies)
         if is_stated and document.elsewhere_cents not in (None, elsewhere_cents):
             supplies = _fit_prices(supplies, (document.elsewhere_cents or 0) - elsewhere_cents)
@@ -93,6 +100,14 @@ class Comparer(NamedTuple):
             round_cents(bought_wh * fee + corrected_fee_nano),
         )
         return saving, supplies
+
+    def _apply_own_prices(self, supply: Supply) -> Supply | None:
+        """Return a supply at a price that the member entered only for comparisons, or None."""
+        own = self.history.on(supply.first_day)
+        price = own.feed_in_micro_per_kwh if supply.is_sale else own.retail_micro_per_kwh
+        if price is None or supply.is_own:
+            return None
+        return supply._replace(prices=own.apply(supply.prices))
 
     def _counts(self, document: Document, line: Line) -> bool:
         """Return whether a line belongs to the saving."""
@@ -123,7 +138,14 @@ class Comparer(NamedTuple):
             if is_sale and document.organiser and not line.price_micro:
                 # A gift has no VAT, but the grid would have paid it.
                 rate_permille = self.get_sales_rate(first)
-            yield Supply(first, last, is_sale, *amounts, rate_permille, self.own.apply(prices))
+            yield Supply(first, last, is_sale, *amounts, rate_permille, prices)
+
+
+def _convert_part(part: ComparedPart, *, is_sale: bool) -> Supply:
+    amounts = part.energy_wh, Fraction(part.net_nano, NANO_PER_CENT), part.rate_permille
+    prices = Comparison(*part.prices_micro_per_kwh)
+    span = part.first_day, part.last_day
+    return Supply(*span, is_sale, *amounts, prices, is_by_slot=True, is_own=part.is_own)
 
 
 def explain_saving(document: Document, saving: Saving) -> list[tuple[Message, int]]:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from contextlib import suppress
 from dataclasses import replace
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from fractions import Fraction
 from functools import cache, cached_property, partial
 from itertools import groupby
@@ -12,12 +13,13 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.bank import State
-from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import dues, entries_of, read_owners
 from gridpact.community.payments.direct import DirectItem, read_direct_items
 from gridpact.community.settings import get_status_on
+from gridpact.community.tariffs.prices import Comparison
 from gridpact.community.views.energy.savings import get_sales_rate
 from gridpact.community.views.energy.types import add_totals
 from gridpact.community.views.summary.documents import (
@@ -37,7 +39,6 @@ if TYPE_CHECKING:
 
     from gridpact.community.invoicing.types import Document
     from gridpact.community.office import Office
-    from gridpact.community.tariffs.prices import Comparison
     from gridpact.community.views.energy.types import Totals
 
 
@@ -50,7 +51,7 @@ class MoneyView:
 
     def __init__(self, office: Office) -> None:
         self._office = office
-        self.supplier_prices = read_supplier_prices(office.folder)
+        self._histories = read_supplier_history(office.folder)
         self._compared: dict[tuple[str, str], tuple[Saving, list[Supply]]] = {}
         self._list_prices = cache(self._find_prices)
         self.sum_savings = cache(self._sum_savings)
@@ -109,10 +110,28 @@ class MoneyView:
         # New readings change the days before any document bills the difference.
         return billed_wh != sum(totals.bought_wh + totals.sold_wh for totals in days.values())
 
-    def get_comparison(self, member: str, day: date) -> Comparison:
-        """Return the prices that a member would have on a day without the community."""
+    def get_comparison(self, member: str, day: date, start_s: int | None = None) -> Comparison:
+        """Return the prices that a member would have on a day without the community.
+
+        Args:
+            start_s: the start of one of the day's slots; by default a time outside the windows.
+        """
         ((_, _, common),) = self._list_prices(day, day)
-        return self.supplier_prices[member].apply(common)
+        own = self._histories[member].on(day)
+        if start_s is None:
+            return own.apply(common)
+        settings = self._office.settings
+        if not settings.has_own_prices(day):
+            terms = self._office.terms.on(day.isoformat())
+            tariff = terms.build_slot_tariff(day.isoformat(), start_s)
+            with suppress(InputError):  # `close` reports the missing tax rate.
+                permille = PERMILLE + settings.get_vat_permille(day)
+                common = Comparison(
+                    tariff.retail_micro_per_kwh * permille // PERMILLE,
+                    tariff.feed_in_micro_per_kwh,
+                    tariff.network_fee_micro_per_kwh * permille // PERMILLE,
+                )
+        return own.apply(common, datetime.fromtimestamp(start_s, settings.zone))
 
     def get_purchase_rate(self, member: str, day: date) -> int:
         """Return the VAT that the community charges a member, in permille."""
@@ -133,6 +152,7 @@ class MoneyView:
         saved_nano: Fraction | int = 0
         cost_nano: Fraction | int = 0
         retail, feed_in, network_fees = set(), set(), set()
+        has_mean_prices = False
         for day, totals in days.items():
             supplies = [row for row in invoiced if row.first_day <= day <= row.last_day]
             day_nano, bought, sold = self._compare_day(member, day, totals, supplies)
@@ -140,6 +160,10 @@ class MoneyView:
             if totals.bought_wh:
                 cost_nano += self._add_vat_nano(member, day, totals, supplies)
                 cost_nano += totals.bought_wh * bought.network_fee
+            if _has_mean_prices(totals):  # A mean is named in hundredths of a cent.
+                has_mean_prices = True
+                bought, sold = (Comparison(*(round(p, -2) for p in own)) for own in (bought, sold))
+            if totals.bought_wh:
                 retail.add(bought.retail)
                 network_fees.add(bought.network_fee)
             if totals.sold_wh:
@@ -151,6 +175,7 @@ class MoneyView:
             network_fee_micro_per_kwh=frozenset(network_fees),
             bought_wh=sum(totals.bought_wh for totals in days.values()),
             cost_nano=round(cost_nano),
+            has_mean_prices=has_mean_prices,
         )
 
     def estimate_savings(
@@ -204,7 +229,7 @@ class MoneyView:
             return known
         comparer = Comparer(
             self._list_prices,
-            self.supplier_prices[member],
+            self._histories[member],
             partial(self._get_sales_rate, member),
             self._office.settings.prices,
         )
@@ -227,9 +252,10 @@ class MoneyView:
         self, member: str, day: date, totals: Totals, supplies: list[Supply]
     ) -> tuple[Fraction | int, Comparison, Comparison]:
         """Return a day's saving before fees, and the prices for its purchases and its sales."""
-        ((_, _, common),) = self._list_prices(day, day)
-        own = self.supplier_prices[member].apply(common)
-        if not supplies:  # The history has compared the day with the community's prices.
+        ((_, _, standing),) = self._list_prices(day, day)
+        common = _average_slot_prices(standing, totals)
+        own = common if totals.own_price_days else self._histories[member].on(day).apply(common)
+        if not supplies:  # The history has compared the day with the community's or binding prices.
             saved_nano = totals.saved_nano + totals.bought_wh * (own.retail - common.retail)
             if lost_nano := totals.sold_wh * (own.feed_in - common.feed_in):
                 saved_nano -= lost_nano * (PERMILLE + self._get_sales_rate(member, day)) // PERMILLE
@@ -347,6 +373,25 @@ class MoneyView:
         return dict(amounts)
 
 
+def _list_excesses(totals: Totals) -> list[tuple[int, int]]:
+    """Return the excess of each comparison price with its energy, which is never 0."""
+    return [
+        (totals.retail_excess_nano, totals.bought_wh or 1),
+        (totals.feed_in_excess_nano, totals.sold_wh or 1),
+        (totals.network_fee_excess_nano, totals.bought_wh or 1),
+    ]
+
+
+def _has_mean_prices(totals: Totals) -> bool:
+    return any(excess_nano % energy_wh for excess_nano, energy_wh in _list_excesses(totals))
+
+
+def _average_slot_prices(standing: Comparison, totals: Totals) -> Comparison:
+    """Return the mean comparison prices of a member's energy, given the day's standing ones."""
+    pairs = zip(standing, _list_excesses(totals), strict=True)
+    return Comparison(*(price + round(nano / energy_wh) for price, (nano, energy_wh) in pairs))
+
+
 def _average(supplies: list[Supply], default: Comparison) -> tuple[Comparison, Fraction]:
     """Return the prices of a day's invoiced supplies, and their mean ratio of gross to net."""
     if not supplies:
@@ -354,4 +399,4 @@ def _average(supplies: list[Supply], default: Comparison) -> tuple[Comparison, F
     net_cents = sum(row.net_cents for row in supplies)
     vat = sum(row.net_cents * row.rate_permille for row in supplies)
     rate = Fraction(vat, net_cents) if net_cents else Fraction(supplies[0].rate_permille)
-    return supplies[0].prices, 1 + rate / PERMILLE
+    return default if supplies[0].is_by_slot else supplies[0].prices, 1 + rate / PERMILLE

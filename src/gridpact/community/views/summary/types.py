@@ -35,6 +35,8 @@ class Saving:
     """The cost of `bought_wh` with VAT and the network fee."""
     network_fee_cents: int = 0
     """The network fee on the invoiced energy, with corrections of earlier periods."""
+    has_mean_prices: bool = False
+    """Whether some comparison prices are daily means of prices by time of day."""
 
     @property
     def price_micro_per_kwh(self) -> int | None:
@@ -62,6 +64,7 @@ class Saving:
             self.bought_wh + other.bought_wh,
             self.cost_nano + other.cost_nano,
             self.network_fee_cents + other.network_fee_cents,
+            self.has_mean_prices or other.has_mean_prices,
         )
 
     def describe(self, unit: str) -> list[Message]:
@@ -86,6 +89,8 @@ class Saving:
         if prices := self.feed_in_micro_per_kwh:
             price = _name_prices(prices, unit)
             notes.append(Message("Compared with {price} for feed-in, without VAT.", price=price))
+        if self.has_mean_prices:
+            notes.append(Message("Prices by time of day are averaged over each day's energy."))
         return notes
 
 

@@ -8,15 +8,9 @@ from datetime import date
 from functools import cache, partial
 
 from gridpact.community.billing.bill_items import get_purpose
+from gridpact.community.billing.comparisons import list_compared_energy
 from gridpact.community.billing.daily_energy import read_days
-from gridpact.community.billing.documents import (
-    KINDS,
-    check_draft,
-    make_writer,
-    party_of,
-    sum_days,
-)
-from gridpact.community.billing.drafts import ComparedEnergy
+from gridpact.community.billing.documents import KINDS, check_draft, make_writer, party_of
 from gridpact.community.billing.market_rows import sum_market_rows
 from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.billing.series import Series
@@ -82,11 +76,7 @@ def documents_of(
             continue
         days, messages = read_days(office, person, line_kind, period_days, own_lines, cancelled)
         notes[:0] = map(translator.render, mode.list_notes(person.id, kind, rows, days, messages))
-        compared = [
-            ComparedEnergy(day, energy_wh, settings.get_comparison(day), get_vat(day))
-            for day, energy_wh in sum_days(own_lines).items()
-            if energy_wh
-        ]
+        compared = list_compared_energy(settings, own_lines, member.vat_timeline, get_vat)
         documents.append(writer.write(member, kind, rows, days, compared, notes))
     penalties = [line for line in lines if get_purpose(line) == "penalties"]
     no_vat = Vat("O", 0, translator.render(NOT_A_SUPPLY))
