@@ -15,12 +15,13 @@ from typing import Any, Generic
 
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import OPEN_PHASES, Phase, Side, SlotState
+from gridpact.core.model import OPEN_PHASES, Phase, Side, SlotState, SlotTariff
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules.device_limits import read_power_range
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.own_prices import get_own_tariff
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.timetable import DayPlan, Schedule, find_plan, schedule_key
 from gridpact.operations.agents.battery import BatteryReport
@@ -94,6 +95,11 @@ class AgentContext(Generic[InstructionsType]):
     """Returns export minus import by slot, as far as the plan of the member's battery reaches."""
     read_coverage: Callable[[], Mapping[int, Coverage]] = dict
     """Returns the usual coverage by slot, if quotes follow scarcity and the sums are public."""
+
+    def get_own_tariff(self, start_s: int) -> SlotTariff:
+        """Return the tariff of one of `slots`, with the prices of the member's own supplier."""
+        tariff = self.slots[start_s].tariff
+        return get_own_tariff(self.view, self.market.market, self.member, start_s, tariff)
 
     def forecast_net_wh(self, starts: Iterable[int]) -> dict[int, int]:
         """Forecast export minus import by slot, within the power of the registered devices."""

@@ -6,6 +6,7 @@ import pytest
 
 from gridpact.apps.meter.orders import StandingLimits
 from gridpact.core.model import FeePayer, Settlement, Side, SlotTariff
+from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.order_book.ledger.terms import Terms
 from gridpact.operations.agents.instructions import BookInstructions
 from gridpact.operations.agents.quoting import price_order
@@ -58,6 +59,34 @@ def test_every_order_is_within_the_band_and_the_members_limit():
         assert not bid or 0 <= bid[0] <= bid[1] <= cents.get("buy_below", 40) * 10_000
         assert not offer or offer[0] >= offer[1] >= cents.get("sell_above", 0) * 10_000
         assert cents or bid[0] >= offer[0]
+
+
+@pytest.mark.parametrize(
+    ("retail", "feed_in", "bid", "offer"),
+    [(26, 12, 20.4, 16.2), (34, 4, 25.2, 13.8), (60, -40, 28, 8), (19, 25, 15, 25)],
+)
+def test_a_default_quote_starts_from_the_own_supplier(retail, feed_in, bid, offer):
+    own = SlotTariff(retail * 10_000, feed_in * 10_000, 40_000, "here", "2026-06-01")
+    for side, cents in ((Side.BID, bid), (Side.OFFER, offer)):
+        prices = price_order(BookInstructions(), FeePayer.BUYER, side, TARIFF, USUAL, own)
+        assert [price / 10_000 for price in prices] == [cents, cents]
+
+
+def test_no_order_can_end_worse_than_the_own_supplier():
+    rng = Random(1)
+    for _ in range(2000):
+        own = SlotTariff(rng.randint(0, 500_000), rng.randint(0, 400_000), 40_000, "here", "day")
+        keys = rng.sample(["buy_quote", "buy_below", "sell_quote", "sell_above"], rng.randint(0, 4))
+        given = BookInstructions(**{key: rng.randint(0, 40) for key in keys})
+        payer, coverage = rng.choice(list(FeePayer)), Coverage(*rng.choices(range(1001), k=2))
+        bid, offer = (
+            price_order(given, payer, side, TARIFF, coverage, own) or ()
+            for side in (Side.BID, Side.OFFER)
+        )
+        band = Terms(Settlement.METERED, payer).band(TARIFF)
+        own_lowest, own_highest = price_limits(payer, own)
+        assert all(price in band and price <= own_highest for price in bid)
+        assert all(price in band and price >= own_lowest for price in offer)
 
 
 def test_coverage_pools_a_time_of_day_and_skips_withheld_sums():

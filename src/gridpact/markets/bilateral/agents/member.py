@@ -122,9 +122,14 @@ def _offer(context: _Context, plan: DayPlan) -> Iterator[Request]:
     band = _find_common_band(context, plan)
     if not band or lowest > band[-1]:
         return
-    energy_wh = _list_uncontracted_wh(context, plan, Side.OFFER)
+    own_bands = _list_own_bands(context, plan)
+    offered_wh = zip(_list_uncontracted_wh(context, plan, Side.OFFER), own_bands, strict=True)
+    energy_wh = [wh if own.start < band.stop else 0 for wh, own in offered_wh]
     if sum(energy_wh) < CONTRACT_MIN_WH:
         return
+    # The day has one price, which must beat the member's supplier in every slot with energy.
+    own_lowest = max(own.start for wh, own in zip(energy_wh, own_bands, strict=True) if wh)
+    band = range(max(band.start, own_lowest), band.stop)
     if instructions.asking_price is None:
         price = agree_price(band[0], band[-1], band)
     else:
@@ -145,16 +150,19 @@ def _accept(context: _Context, plan: DayPlan) -> Iterator[Request]:
     bought = (deal for s in plan.starts for deal in _list_deals(context, s, Side.BID))
     if not offers or len({deal.contract for deal in bought}) >= SELLERS_MAX:
         return
-    energy_wh = _list_uncontracted_wh(context, plan, Side.BID)
-    if sum(energy_wh) < CONTRACT_MIN_WH:
-        return
-    best = min(offers)
-    yield Request(
-        Kind.ACCEPT_OFFER,
-        ContractBody(context.market.market, plan.day.start_s, 0),
-        Acceptance(best.seller, best.nonce, best.price_micro_per_kwh, energy_wh),
-        f"accept an offer for {plan.day.day}",
-    )
+    wanted_wh = _list_uncontracted_wh(context, plan, Side.BID)
+    slots = list(zip(wanted_wh, _list_own_bands(context, plan), strict=True))
+    for offer in sorted(offers):
+        # A slot in which the member's own supplier is no dearer stays out of the contract.
+        energy_wh = [wh if offer.price_micro_per_kwh < own.stop else 0 for wh, own in slots]
+        if sum(energy_wh) >= CONTRACT_MIN_WH:
+            yield Request(
+                Kind.ACCEPT_OFFER,
+                ContractBody(context.market.market, plan.day.start_s, 0),
+                Acceptance(offer.seller, offer.nonce, offer.price_micro_per_kwh, energy_wh),
+                f"accept an offer for {plan.day.day}",
+            )
+            return
 
 
 def _list_candidates(context: _Context, plan: DayPlan) -> Iterator[_Candidate]:
@@ -185,6 +193,11 @@ def _find_common_band(context: _Context, plan: DayPlan) -> range:
     tariffs = {context.slots[start_s].tariff for start_s in plan.starts}
     bands = [price_band(tariff) for tariff in tariffs]
     return range(max(band.start for band in bands), min(band.stop for band in bands))
+
+
+def _list_own_bands(context: _Context, plan: DayPlan) -> list[range]:
+    """Return each slot's band at the prices of the member's own supplier."""
+    return [price_band(context.get_own_tariff(start_s)) for start_s in plan.starts]
 
 
 def _list_uncontracted_wh(context: _Context, plan: DayPlan, side: Side) -> list[int]:

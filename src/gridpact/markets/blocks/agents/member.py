@@ -24,18 +24,21 @@ from gridpact.markets.blocks.terms import (
     QuotesPayload,
 )
 from gridpact.markets.blocks.totals import Totals, check_added, sum_block, sum_quotes
-from gridpact.markets.requests.suggested_price import band_of
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.dispatch import Action, Dispatch
 from gridpact.operations.agents.instructions import convert_cents
 from gridpact.operations.agents.limits import cap_wh
-from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.operations.agents.quoting import StandingLimits, bound_prices
 from gridpact.operations.duty import OverdueWork, Request, Step
 from gridpact.operations.view import LedgerView
 
 _Context = AgentContext[BlockInstructions]
 _Day = Mapping[int, SlotTariff]
 """The tariffs of a day's slots, by start."""
+_UNFIT = (
+    "its window has too few whole slots, or its price is not between the grid's prices, or the "
+    "member's own supplier beats all of these"
+)
 _BEYOND_PLANT = (
     "with the blocks before it, it exceeds the power that the office has registered for the plant "
     "and battery"
@@ -88,7 +91,8 @@ def _plan_quotes(context: _Context, day: _Day, blocks: Totals) -> Iterator[Reque
     limits, quotes = StandingLimits.from_instructions(context.instructions), []
     for start_s, net_wh in context.forecast_net_wh(day).items():
         side = Side.OFFER if net_wh > 0 else Side.BID
-        price = limits.choose_price(side, day[start_s], FeePayer.BUYER)
+        own_tariff = context.get_own_tariff(start_s)
+        price = limits.choose_price(side, day[start_s], FeePayer.BUYER, own_tariff)
         block_wh = blocks[start_s, side]
         energy_wh = cap_wh(context, start_s, side, abs(net_wh) + block_wh) - block_wh
         quotes.append(NO_QUOTE if price is None or not energy_wh else Quote(side, price, energy_wh))
@@ -106,7 +110,7 @@ def _choose_blocks(
     for number, block in enumerate(context.instructions.blocks, 1):
         if block.days and weekday not in block.days:
             continue
-        reason = "its window has too few whole slots, or its price is not between the grid's prices"
+        reason = _UNFIT
         if order := _build_order(context, day, block):
             added = sum_block(market, *order)
             verdict = check_added(context.view, market, context.member, added, totals)
@@ -134,13 +138,15 @@ def _build_order(
     runs = (list(starts) for is_inside, starts in groupby(day, is_allowed) if is_inside)
     window = max(runs, key=len, default=[])
     power_w = round(block.power_kw * W_PER_KW)
+    side = Side.BID if block.side == "buy" else Side.OFFER
+    bounds = [bound_prices(side, day[s], FeePayer.BUYER, context.get_own_tariff(s)) for s in window]
     payload = build_block(
-        Side.BID if block.side == "buy" else Side.OFFER,
+        side,
         power_w,
         # From the energy of a slot, so that rounding it down cannot add a slot to the run.
         max(1, power_w * length_s // SECONDS_PER_HOUR * block.minutes * 60 // length_s),
         length_s,
-        [band_of(day[start_s]) for start_s in window],
+        [range(lowest, highest + 1) for lowest, highest in bounds],
         None if block.price is None else convert_cents(block.price),
     )
     return None if payload is None else (window[0], payload)

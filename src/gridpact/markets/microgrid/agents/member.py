@@ -13,6 +13,7 @@ from gridpact.core.model import Agreement, MicrogridBid, Phase, SlotBid, SlotSta
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, WH_PER_KWH
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key, slot_key
+from gridpact.ledger.rules.own_prices import own_price_day_key
 from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import (
     build_bid_transaction,
@@ -24,6 +25,7 @@ from gridpact.markets.microgrid.agents.limited_bids import (
     report_unregistered_battery,
 )
 from gridpact.markets.microgrid.agents.measured_content import project_content_uwh
+from gridpact.markets.microgrid.agents.own_costs import apply_own_prices
 from gridpact.markets.microgrid.bargaining import tariffs_of_window
 from gridpact.markets.microgrid.rules import BargainRules
 from gridpact.markets.microgrid.settings import NO_STORAGE
@@ -56,6 +58,7 @@ def plan_bid(context: _Context) -> Iterator[Step]:
     if problem := _find_problem(context, bid):
         yield OverdueWork(f"bid: {problem}", context.now_s, member)
     else:
+        bid = _price_bid(context, start_s, bid)
         kind, body, payload = build_bid_transaction(PlaceBid(market.market, start_s), bid)
         yield Request(kind, body, payload, "place a bid")
 
@@ -72,6 +75,18 @@ def _build_member_bid(context: _Context, start_s: int) -> MicrogridBid:
             content_uwh = _track_content_uwh(context, storage, start_s)
         storage = replace(storage, content_start_uwh=content_uwh)
     return build_limited_bid(context, start_s, site, storage, _forecast_wh(context, starts))
+
+
+def _price_bid(context: _Context, start_s: int, bid: MicrogridBid) -> MicrogridBid:
+    """Return the bid with the costs of the member's own supplier."""
+    view, market = context.view, context.market
+    day = context.slots[start_s].tariff.billing_day
+    if view.value(own_price_day_key(context.member, market.market, day)) is None:
+        return bid  # This saves reading the whole window again before every slot.
+    tariffs = tariffs_of_window(view, market, start_s)
+    own = [context.get_own_tariff(start_s + n * market.slot_length_s) for n in range(len(tariffs))]
+    price_max = cast("BargainRules", market.rules).price_max_micro_per_kwh
+    return apply_own_prices(bid, tariffs, own, price_max)
 
 
 def _find_problem(context: _Context, bid: MicrogridBid) -> str:

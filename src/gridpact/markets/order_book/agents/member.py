@@ -30,9 +30,10 @@ def plan_orders(context: AgentContext[BookInstructions]) -> Iterator[Request]:
     def is_current(start_s: int, order: Order) -> bool:
         # Any coverage will do. Otherwise new readings would replace the orders of all members.
         tariff = context.slots[start_s].tariff
-        loosest = price(order.side, tariff, UNSHARED)
+        own_tariff = context.get_own_tariff(start_s)
+        loosest = price(order.side, tariff, UNSHARED, own_tariff)
         follows_scarcity = history.at(start_s).follows_scarcity
-        tightest = price(order.side, tariff, BALANCED) if follows_scarcity else loosest
+        tightest = price(order.side, tariff, BALANCED, own_tariff) if follows_scarcity else loosest
         if loosest is None or tightest is None:
             return False
         placed = order.price_micro_per_kwh, order.limit_micro_per_kwh
@@ -53,7 +54,8 @@ def plan_orders(context: AgentContext[BookInstructions]) -> Iterator[Request]:
         coverage = UNSHARED
         if history.at(start_s).follows_scarcity:
             coverage = read_coverage().get(start_s, BALANCED)
-        prices = price(side, context.slots[start_s].tariff, coverage)
+        own_tariff = context.get_own_tariff(start_s)
+        prices = price(side, context.slots[start_s].tariff, coverage, own_tariff)
         energy_wh = cap_wh(context, start_s, side, abs(net_wh))
         if energy_wh and prices is not None:
             quote, limit = prices

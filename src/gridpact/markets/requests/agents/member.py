@@ -58,7 +58,8 @@ def plan_requests(context: AgentContext[RequestInstructions]) -> Iterator[Reques
         if not (net_wh < 0 if call is None else net_wh > 0):
             continue
         side = Side.OFFER if net_wh > 0 else Side.BID
-        limit = limits.choose_price(side, tariff, payer)
+        # A trade has the offer's price, which is between the limits of both sides.
+        limit = limits.choose_price(side, tariff, payer, context.get_own_tariff(start_s))
         energy_wh = cap_wh(context, start_s, side, abs(net_wh))
         if limit is None or not energy_wh:
             continue
