@@ -9,7 +9,7 @@ from gridpact.community.billing.drafts import Kind, Row
 from gridpact.community.billing.market_notes import note_market
 from gridpact.community.billing.market_rows import sum_market_rows
 from gridpact.community.findings import Finding
-from gridpact.community.invoicing.types import Day, Vat
+from gridpact.community.invoicing.types import Day, Document, Vat
 from gridpact.community.member_types import Member, Person
 from gridpact.community.members.sites import Site
 from gridpact.community.members.table import TableEntry
@@ -28,13 +28,14 @@ from gridpact.community.trading.market_days import (
     list_unbilled_days,
     plan_day_billing,
 )
+from gridpact.community.trading.own_price_checks import check_bound_prices
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
 from gridpact.community.trading.terms import format_terms
 from gridpact.community.trading.unit_limits import feeds_in, plan_rating, read_registered_w
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message, Translator
-from gridpact.energy.tables.calendar import LAST_DATE
+from gridpact.energy.tables.calendar import LAST_DATE, days_between
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.operations.duty import OverdueWork
 
@@ -66,6 +67,11 @@ class Trading(Mode):
 
     def check_prices(self, day: date = LAST_DATE) -> list[Finding]:
         return check_retail_vat(self.office.settings, day)
+
+    def check_documents(self, period: str, documents: Sequence[Document]) -> Iterable[Finding]:
+        yield from super().check_documents(period, documents)
+        days = days_between(*self.office.settings.days_of(period))
+        yield from check_bound_prices(self.office, days)
 
     def list_overdue_work(self, people: Sequence[Person]) -> list[OverdueWork]:
         return list_overdue_work(self.office, people)

@@ -13,14 +13,16 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from gridpact.community.database.supplier_prices import read_supplier_history
+from gridpact.community.database.versions import read_version
 from gridpact.community.members.directory import read_people
-from gridpact.community.office import MARKET, send_with_shared_keys
-from gridpact.community.settings import get_status_on
+from gridpact.community.office import MARKET, SETTINGS, send_with_shared_keys
+from gridpact.community.settings import get_status_on, read_settings
 from gridpact.community.tariffs.own_windows import format_own_windows, merge_windows
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.trading.agents import may_sign_for, open_author
+from gridpact.core.errors import InputError
 from gridpact.core.units import PERMILLE, floor_divide
-from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.governance.types import ProposalStatus, list_proposals
 from gridpact.ledger.rules.own_prices import (
     NO_OWN_PRICES,
     OwnPrices,
@@ -71,19 +73,19 @@ def find_next_day(view: LedgerView) -> date | None:
     return date.fromisoformat(find_first_unopened_day(view, MARKET) or history.terms[0].first_day)
 
 
-def find_binding_terms(view: LedgerView, now_s: int | None = None) -> MarketTerms | None:
+def find_binding_terms(view: LedgerView, *, with_proposals: bool = False) -> MarketTerms | None:
     """Return the first terms under which a record that is signed now binds, or None.
 
     Args:
-        now_s: if given, the proposals that are open then count too. A day can open in the very
-            block that enacts one.
+        with_proposals: whether undecided proposals count, since a day can open in the very block
+            that enacts one.
     """
     history = view.get(terms_key(MARKET), TermsHistory)
     if history is None or (day := find_next_day(view)) is None:
         return None
     coming = history.terms[history.terms.index(history.on(day.isoformat())) :]
     for proposal in list_proposals(view):
-        if now_s is not None and proposal.is_open(now_s):
+        if with_proposals and proposal.outcome == ProposalStatus.OPEN:
             coming += proposal.request.changes.terms
     return next(filter(do_prices_bind, coming), None)
 
@@ -135,6 +137,30 @@ def build_records(
         for person in read_people(folder)
         if person.id in histories
     }
+
+
+class RecordCache:
+    """The records for the next day, which a node compares with the ledger after every block."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._inputs: object = None
+        self._records: dict[str, OwnPrices] = {}
+
+    def read(self, view: LedgerView) -> dict[str, OwnPrices]:
+        """Return the records by member id; there are none unless they can bind on a coming day."""
+        folder, terms = self._folder, find_binding_terms(view, with_proposals=True)
+        if terms is None or not read_supplier_history(folder) or not (day := find_next_day(view)):
+            return {}
+        try:
+            inputs = day, terms, read_version(folder), (folder / SETTINGS).stat().st_mtime_ns
+            if inputs != self._inputs:
+                self._records = build_records(folder, read_settings(folder / SETTINGS), terms, day)
+                self._inputs = inputs
+        except (InputError, OSError, ValueError):
+            # The agents must go on trading. Commands report the fault, and `close` its effect.
+            return {}
+        return self._records
 
 
 def is_signed(view: LedgerView, member: str, record: OwnPrices) -> bool:

@@ -98,7 +98,8 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         if not person.sealed_key:
             text = Message(
                 "The prices change only comparisons, because the member holds its own key and "
-                "enters the prices that bind with `gridpact meter instruct`."
+                "enters the prices for its trades with `{command}`.",
+                command="gridpact meter instruct FILE --set supplier_retail=CENTS",
             )
             return ActionOutcome(None, text)
         if find_binding_day(office, person) is None:

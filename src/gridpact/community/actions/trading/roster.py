@@ -22,10 +22,12 @@ from gridpact.community.office import (
     is_moving,
 )
 from gridpact.community.trading.agents import is_in_custody, open_author
+from gridpact.community.trading.own_prices import RecordCache, is_signed
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import metering_key
+from gridpact.ledger.rules.own_prices import OwnPrices, SetOwnPrices
 from gridpact.ledger.rules.suspension import is_suspended
 from gridpact.ledger.rules.terms import only_shares
 from gridpact.ledger.rules.transactions import Kind
@@ -59,6 +61,7 @@ class _OfficeAgents:
         """The agents, keyed by member and public key, so that they keep their state on reloads."""
         self._coverage: dict[int, Coverage] = {}
         self._coverage_phase = -1
+        self._records = RecordCache(folder)
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
         names = [] if only_shares(view, MARKET) else view.list_names(metering_key(""))
@@ -77,7 +80,8 @@ class _OfficeAgents:
                 for identity in [(person.id, public_keys[person.id])]
             }
             self._public_keys = public_keys
-        agents = list(self._assignments.values())
+        # Prices come before the duties' tariff, so they hold for a day that opens in this round.
+        agents = [*self._list_price_signers(view), *self._assignments.values()]
         # The first member table and a move bring the key, and must not lose a nonce to this duty.
         is_due = find_keyless_witness(view) and view.keys("membership/")
         office = view.party(OFFICE) if is_due and not is_moving(self._folder) else None
@@ -85,6 +89,15 @@ class _OfficeAgents:
             author, market = Author(OFFICE, self._key.sign), view.genesis.markets[0]
             agents.append(Assignment("witness's key", author, market, self._share_witness_key))
         return agents
+
+    def _list_price_signers(self, view: LedgerView) -> Iterator[Assignment]:
+        """Yield an assignment for each member whose record differs from its stored prices."""
+        records = self._records.read(view)
+        for (member, _), agent in self._assignments.items():
+            record = records.get(member)
+            if record and agent.duty is not _demand_restart and not is_signed(view, member, record):
+                duty = partial(_sign_prices, record)
+                yield Assignment(f"prices of {member}", agent.author, agent.market, duty)
 
     def _share_witness_key(self, context: Context) -> Iterator[Request]:
         secret = read_pseudonyms(self._folder).secret
@@ -114,6 +127,11 @@ class _OfficeAgents:
                 self._coverage = forecast_coverage(context.view, stored.store, context.now_s)
             self._coverage_phase = context.view.phase
         return self._coverage
+
+
+def _sign_prices(record: OwnPrices, context: Context) -> Iterator[Request]:
+    what = f"sign the supplier's prices of {context.party}"
+    yield Request(Kind.OWN_PRICES, SetOwnPrices(MARKET), record, what)
 
 
 def _demand_restart(_: Context) -> NoReturn:

@@ -13,6 +13,8 @@ from gridpact.community.findings import Level, list_findings
 from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.office import Task
+from gridpact.community.trading.own_price_checks import list_binding_prices
+from gridpact.community.trading.own_prices import do_prices_bind, sign_records
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.terms import check_new_terms, format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
@@ -67,6 +69,8 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
         if self.values.keys() & {"retail", "network_fee"}:
             day, retail = date.fromisoformat(first.first_day), first.retail_micro_per_kwh
             findings += apply_answers(office, check_retail_vat(office.settings, day, retail))
+        if not do_prices_bind(replaced):
+            findings += list_binding_prices(office, first)
         digest = compute_digest(revised)
         return Plan(revised, findings, digest, needs_key=not needs_approval(office))
 
@@ -95,6 +99,7 @@ class ChangeTerms(Action[list[MarketTerms], ProposalSummary | None]):
                 text = Message("The day has just opened for trading. Choose a later one.")
                 raise InputError([Problem("--from", text)])
             office.read()
+        sign_records(office, session.key)
         values = " ".join(f"{name}={text}" for name, text in self.values.items())
         day = date.fromisoformat(first.first_day)
         return ActionOutcome(None, Message("From {day}: {note}", day=day, note=values))
