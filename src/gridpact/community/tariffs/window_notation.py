@@ -101,7 +101,8 @@ def _parse_window(text: str, max_price_cents: float, keys: Collection[str]) -> W
         elif indices := _parse_names(word, MONTHS):
             months |= indices
         else:
-            raise ValueError(f"{word!r} is not a weekday, a month or {' or '.join(keys)}; {remedy}")
+            names = ", ".join(keys)
+            raise ValueError(f"{word!r} is not a weekday, a month or a price ({names}); {remedy}")
     if not prices:
         raise ValueError(f"{hours} has no price; {remedy}")
     start_s, end_s = (60 * (60 * int(clock[:2]) + int(clock[3:])) for clock in hours.split("-"))
@@ -147,13 +148,13 @@ def format_hours(window: Window) -> str:
 
 def format_times(window: Window) -> str:
     """Return when a window applies, such as `17:00-21:00 mon-fri`."""
-    weekdays = _format_names(window.weekdays, WEEKDAYS)
-    months = _format_names([month - 1 for month in window.months], MONTHS)
+    weekdays = format_names(window.weekdays, WEEKDAYS)
+    months = format_names([month - 1 for month in window.months], MONTHS)
     return " ".join(filter(None, (format_hours(window), weekdays, months)))
 
 
-def _format_names(indices: Collection[int], names: Sequence[str]) -> str:
-    """Return the form that `_parse_names` reads, or "" for all names."""
+def format_names(indices: Collection[int], names: Sequence[str]) -> str:
+    """Return weekdays or months as a window has them, such as `mon-fri`; "" for all."""
     if len(set(indices)) == len(names):
         return ""
     groups = groupby(names, lambda name: names.index(name) in indices)

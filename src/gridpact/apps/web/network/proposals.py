@@ -54,7 +54,7 @@ from gridpact.operations.view import StoreView
 
 PATH = "/network/proposals"
 _GUARDS = [only(Role.OPERATOR)]
-_TERMS = ("retail", "feed_in", "network_fee", "carbon")
+_TERMS = ("retail", "feed_in", "network_fee", "carbon", "supplier_prices", "time_of_day")
 _UPLOAD_BYTES_MAX = 2**16
 _NOBODY = "(nobody)"
 """The choice that removes the witness; no validator can have this name."""
@@ -125,7 +125,7 @@ def _read_draft(form: Form, folder: Path, view: StoreView, candidate: bytes) -> 
     day = form.read_date("start", required=kind == "terms")
     choices: dict[str, Any] = {}
     if kind == "terms":
-        prices = {name: form.read_text(name) for name in _TERMS}
+        prices = {name: form.read_text(name, max_length=1000) for name in _TERMS}
         choices["terms"] = {name: text for name, text in prices.items() if text}
     elif kind == "admit":
         choices["admit"] = _read_candidate(form, candidate)

@@ -21,12 +21,19 @@ from gridpact.apps.web.office.settings.fields import SINCE, Group, list_fields
 from gridpact.apps.web.office.settings.market_fields import (
     CARBON,
     QUOTES,
+    SUPPLIER_PRICES,
+    TIME_OF_DAY,
     TIMETABLE,
     build_band_group,
     read_terms,
     reject_terms,
 )
 from gridpact.apps.web.office.settings.steps import StepRow, format_value
+from gridpact.apps.web.office.settings.window_fields import (
+    build_window_groups,
+    read_windows,
+    show_windows,
+)
 from gridpact.community.actions.settings.settings_file import CONFLICT
 from gridpact.community.actions.trading.terms import ChangeTerms, needs_approval
 from gridpact.community.actions.types import ActionOutcome, Plan
@@ -34,6 +41,7 @@ from gridpact.community.findings import Level
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
+from gridpact.community.tariffs.window_notation import NO_WINDOWS
 from gridpact.community.trading.terms import format_terms, has_order_book
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.codec import sha256
@@ -48,6 +56,7 @@ def show_terms(request: WebRequest) -> Response[Any]:
     office, translator = _open_office(request), get_context(request).translator
     terms = format_terms(office.terms.terms[-1], office.market)
     values = {key: text.replace(".", translator.decimal_symbol) for key, text in terms.items()}
+    values |= show_windows(office.terms.terms[-1].windows, translator)
     return _render(request, Form(values | {VERSION: _get_version(office)}))
 
 
@@ -56,9 +65,12 @@ def save_terms(request: WebRequest) -> Response[Any]:
     """Change the terms from a day on which nobody has traded yet."""
     office, form = _open_office(request), get_form(request)
     shown = format_terms(office.terms.terms[-1], office.market)
-    for key in shown.keys() & {"quotes", "carbon"}:  # Forms of earlier releases lack them.
+    for key in shown.keys() & {"quotes", "carbon", "supplier_prices"}:  # Earlier forms lack them.
         form.values.setdefault(key, shown[key])
     values, earliest = read_terms(_build_groups(office), form), find_first_unopened_day(office)
+    count = len(office.terms.terms[-1].windows)
+    if windows := read_windows(_build_windows(request, office), form, count):
+        values[TIME_OF_DAY.name] = windows
     changes = {key: text for key, text in values.items() if text != shown[key]}
     change = ChangeTerms(changes, Day().read(form, SINCE))
     if (change.first_day or earliest) < earliest:
@@ -110,7 +122,13 @@ def _get_version(office: Office) -> str:
 def _build_groups(office: Office) -> list[Group]:
     quotes = [QUOTES] if has_order_book(office.market) else []
     carbon = [CARBON] if office.market.carbon else []
-    return [build_band_group(office.settings.general_profile), *quotes, *carbon, TIMETABLE]
+    band = build_band_group(office.settings.general_profile)
+    return [band, SUPPLIER_PRICES, *quotes, *carbon, TIMETABLE]
+
+
+def _build_windows(request: WebRequest, office: Office) -> list[Group]:
+    count, profile = len(office.terms.terms[-1].windows), office.settings.general_profile
+    return build_window_groups(count, profile, get_context(request).translator)
 
 
 def _list_changes(office: Office, translator: Translator) -> list[StepRow]:
@@ -120,10 +138,12 @@ def _list_changes(office: Office, translator: Translator) -> list[StepRow]:
         for item in office.terms.terms
     }
     rows = []
-    for field in list_fields(_build_groups(office)):
+    for field in (*list_fields(_build_groups(office)), TIME_OF_DAY):
         own: list[StepRow] = []
         for day, values in history.items():
             text = format_value(field, values.get(field.name, ""), translator)
+            if text == NO_WINDOWS:
+                text = Message("One price all day")
             if not own or own[-1].text != text:
                 own.append(StepRow(field, day, text, is_removable=False))
         rows += own if len(own) > 1 else []
@@ -137,6 +157,8 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
         "market",
         form,
         groups=_build_groups(office),
+        windows=_build_windows(request, office),
+        window_count=len(office.terms.terms[-1].windows),
         needs_proposal=needs_approval(office),
         earliest=find_first_unopened_day(office),
         first_day=date.fromisoformat(office.terms.terms[0].first_day),

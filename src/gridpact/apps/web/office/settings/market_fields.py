@@ -123,6 +123,21 @@ QUOTES = Group(
         ),
     ),
 )
+SUPPLIER_PRICES = Group(
+    Message("Members' own suppliers"),
+    (
+        Field(
+            "supplier_prices",
+            Message("Prices that bind"),
+            Choice(
+                {"own": Message("Each member's own"), "common": Message("The common ones above")}
+            ),
+            Message("With their own prices, members trade only where they beat their supplier."),
+        ),
+    ),
+)
+TIME_OF_DAY = Field("time_of_day", Message("Prices by time of day"), Text())
+"""The windows as one value, for the list of changes."""
 CARBON = Group(
     Message("Carbon"),
     (
@@ -175,7 +190,9 @@ def reject_terms(form: Form, error: InputError, **fields: str) -> None:
     """
     for problem in error.problems:
         where = problem.where.partition("=")[0].removeprefix("--")
-        if name := (where if where in KEYS else fields.get(where)):
+        if where == TIME_OF_DAY.name:  # It has many fields, and the message names the window.
+            form.problems.append(Problem("", problem.message_source))
+        elif name := (where if where in KEYS else fields.get(where)):
             form.reject(name, Problem("", problem.message_source))
         else:
             form.problems.append(problem)

@@ -161,8 +161,25 @@ def build_tariff_fields(profile: TaxProfile, _: Translator) -> list[Field]:
 def build_time_price_fields(profile: TaxProfile, translator: Translator) -> list[Field]:
     """Return the fields of a price by time of day."""
     price, hint = build_price_control(profile), Message("Without VAT.")
+    hours, weekdays, months = build_time_fields("time_of_day.NAME.", translator)
+    return [
+        Field("time_of_day.NAME.text", _TEXT, Text(max_length=60), Message("Optional.")),
+        hours,
+        Field("time_of_day.NAME.shared", _SHARED, price, hint, Dating.REQUIRED),
+        Field("time_of_day.NAME.delivered", _DELIVERED, price, hint, Dating.EXTENDS_BACK),
+        *_build_grid_fields(
+            profile, "time_of_day.NAME", Message("Optional. With 0, the common price applies.")
+        ),
+        weekdays,
+        months,
+        Field("time_of_day.NAME.last_day", Message("Last day"), Day(), Message("Optional.")),
+    ]
+
+
+def build_time_fields(prefix: str, translator: Translator, *, required: bool = True) -> list[Field]:
+    """Return the fields for the hours, weekdays and months of a window, with a prefix of keys."""
     hours = Text(
-        required=True,
+        required=required,
         normalize=_normalize_hours,
         error=Message("Enter two different quarter hours, such as 10:00-16:00."),
     )
@@ -175,16 +192,9 @@ def build_time_price_fields(profile: TaxProfile, translator: Translator) -> list
         for number in range(1, 13)
     }
     return [
-        Field("time_of_day.NAME.text", _TEXT, Text(max_length=60), Message("Optional.")),
-        Field("time_of_day.NAME.hours", Message("Hours"), hours, Message("Such as 10:00-16:00.")),
-        Field("time_of_day.NAME.shared", _SHARED, price, hint, Dating.REQUIRED),
-        Field("time_of_day.NAME.delivered", _DELIVERED, price, hint, Dating.EXTENDS_BACK),
-        *_build_grid_fields(
-            profile, "time_of_day.NAME", Message("Optional. With 0, the common price applies.")
-        ),
-        Field("time_of_day.NAME.weekdays", Message("Days of the week"), Choices(weekdays)),
-        Field("time_of_day.NAME.months", Message("Months"), Choices(months)),
-        Field("time_of_day.NAME.last_day", Message("Last day"), Day(), Message("Optional.")),
+        Field(f"{prefix}hours", Message("Hours"), hours, Message("Such as 10:00-16:00.")),
+        Field(f"{prefix}weekdays", Message("Days of the week"), Choices(weekdays)),
+        Field(f"{prefix}months", Message("Months"), Choices(months)),
     ]
 
 
