@@ -57,7 +57,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 VERSION = 2
-"""Latest version of a scenario. All versions have the same keys, but other rules and defaults."""
+"""Latest version of a scenario. Versions differ in their rules and defaults."""
 DAYS_MAX = 366
 SLOT_LENGTH_MIN_S = 60
 ORDERS_PER_SLOT_MAX = 100
