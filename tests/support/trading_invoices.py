@@ -98,9 +98,9 @@ def raise_line(folder, document, line):
     return sent.file()
 
 
-def invoice_november(parent):
+def invoice_november(parent, *options):
     """Return the folder of a community whose November invoices include premiums."""
-    folder = start(parent, "auction", "--certificates", "granular")
+    folder = start(parent, "auction", "--certificates", "granular", *options)
     offer_premium(folder)
     trade(folder, 30, 12)
     report(folder, 29)

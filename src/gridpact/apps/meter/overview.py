@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, tzinfo
+from statistics import fmean
 from typing import NamedTuple
 
 from gridpact.apps.meter.baseload import BaseLoad, UnusualDay, estimate_base_load, find_unusual_days
@@ -65,8 +66,8 @@ def compute_overview(
         slot.start_s: _estimate_price(slot.start_s, market_prices, own_prices) for slot in expected
     }
     base = estimate_base_load(history, day)
-    retail = (
-        next(reversed(future_prices.values())).retail
+    retail = (  # Standby runs at every hour.
+        fmean(price.retail for price in future_prices.values())
         if future_prices
         else own_prices.for_slot(now_s).retail
     )
@@ -109,7 +110,23 @@ def _estimate_price(
     start_s: int, market_prices: Mapping[int, SlotPrice], own_prices: OwnPrices
 ) -> SlotPrice:
     """Estimate a future slot's prices from the last two days, or else from the settings."""
+    coming = market_prices.get(start_s)
     for days_ago in (1, 2):
-        if price := market_prices.get(start_s - days_ago * SECONDS_PER_DAY):
-            return price._replace(start_s=start_s)
-    return own_prices.for_slot(start_s)
+        past = market_prices.get(start_s - days_ago * SECONDS_PER_DAY)
+        if past and not coming:
+            return past._replace(start_s=start_s)
+        if past and coming and past.is_settled:
+            # Windows differ by weekday and month, so a past day tells only how much is shared.
+            shift = _sum_band_ends(coming) - _sum_band_ends(past)
+            return coming._replace(
+                shared_price=past.shared_price + shift // 2,
+                need_wh=past.need_wh,
+                surplus_wh=past.surplus_wh,
+                shared_wh=past.shared_wh,
+            )
+    return coming or own_prices.for_slot(start_s)
+
+
+def _sum_band_ends(price: SlotPrice) -> int:
+    """Return twice the middle of the range of prices between members."""
+    return price.feed_in + price.retail - price.network_fee

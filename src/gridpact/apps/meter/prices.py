@@ -9,6 +9,7 @@ from msgspec import Meta
 
 from gridpact.core.model import SharedEnergy, SlotState
 from gridpact.ledger.rules.keys import shared_key, slot_key
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -43,6 +44,11 @@ class SlotPrice(NamedTuple):
     need_wh: int = 0
     surplus_wh: int = 0
     shared_wh: int = 0
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether the members' energy is known, and not only the tariff."""
+        return bool(self.need_wh or self.surplus_wh)
 
     def shared_import(self, import_wh: int) -> float:
         """Return the part of a meter's import that came from members."""
@@ -79,3 +85,22 @@ async def fetch_market_prices(
                 )
             )
     return prices
+
+
+async def fetch_window_prices(
+    server: Server, market: Market, starts: Sequence[int]
+) -> list[SlotPrice]:
+    """Fetch the tariffs of coming slots, if the market's terms have prices by time of day."""
+    (history,) = await server.values(TermsHistory, [terms_key(market.market)])
+    if history is None or not any(terms.time_of_day for terms in history.terms):
+        return []
+    tariffs = [history.at(start_s).build_slot_tariff("-", start_s) for start_s in starts]
+    return [
+        SlotPrice(
+            start_s,
+            tariff.retail_micro_per_kwh,
+            tariff.feed_in_micro_per_kwh,
+            tariff.network_fee_micro_per_kwh,
+        )
+        for start_s, tariff in zip(starts, tariffs, strict=True)
+    ]

@@ -15,7 +15,7 @@ from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.orders import place_orders
 from gridpact.apps.meter.outlook_feed import OutlookFeed
 from gridpact.apps.meter.overview import compute_overview
-from gridpact.apps.meter.prices import fetch_market_prices
+from gridpact.apps.meter.prices import fetch_market_prices, fetch_window_prices
 from gridpact.apps.meter.settings import Device, Meter
 from gridpact.apps.meter.signed_readings import submit_readings
 from gridpact.apps.meter.store import MeterStore
@@ -169,9 +169,10 @@ class Uploader:
             self._log(f"{subject}: {summary}")
 
     async def _fetch_prices(self, server: Server, signer: Signer) -> None:
-        """Fetch the missing prices of the last two days."""
-        since_s = self._clock.now_ms() // MS_PER_S - 2 * SECONDS_PER_DAY
-        known = {price.start_s for price in self._store.prices(since_s)}
+        """Fetch the missing prices of the last two days, and the tariffs of the next one."""
+        now_s = self._clock.now_ms() // MS_PER_S
+        since_s = now_s - 2 * SECONDS_PER_DAY
+        known = {price.start_s for price in self._store.prices(since_s) if price.is_settled}
         starts: Sequence[int] = [
             slot.energy.start_s
             for slot in self._store.since(since_s)
@@ -179,5 +180,8 @@ class Uploader:
         ]
         # The newest come first, so that slots whose prices never appear cannot block the others.
         prices = await fetch_market_prices(server, signer.market, starts[-MAX_BATCH:])
+        length_s = signer.market.slot_length_s
+        coming = range(now_s - now_s % length_s, now_s + SECONDS_PER_DAY + length_s, length_s)
+        prices += await fetch_window_prices(server, signer.market, coming)
         if prices:
             self._store.keep_prices(prices)

@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
 from datetime import UTC, date, datetime
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 from zoneinfo import ZoneInfo
 
 import pytest
+from msgspec.structs import replace
+from tests.support.timetables import TERMS
 from tests.unit.apps.meter.home import LENGTH_S, NOON_S, history, slots
 
 from gridpact.apps.meter.baseload import estimate_base_load, find_unusual_days
 from gridpact.apps.meter.costs import compute_costs, find_cheapest_time
-from gridpact.apps.meter.prices import OwnPrices, SlotPrice
+from gridpact.apps.meter.overview import compute_overview
+from gridpact.apps.meter.prices import OwnPrices, SlotPrice, fetch_window_prices
 from gridpact.apps.meter.surplus import Surplus
+from gridpact.community.tariffs.window_notation import parse_time_of_day
 from gridpact.core.model import Quality
+from gridpact.ledger.rules.terms import TermsHistory
 from gridpact.operations.agents.forecast import forecast
 from gridpact.operations.agents.history import Direction, History, SlotEnergy
 
@@ -135,3 +143,22 @@ def test_surplus_ends_when_a_gateway_repeats_old_values():
     signals = simulate_surplus(*[-2000] * 10, *[0] * 40)
     assert all(signals[4:39])
     assert not any(signals[39:])
+
+
+def test_the_best_time_follows_a_window_that_yesterday_lacked():
+    """Tomorrow is a Thursday, on which the two hours from 3 o'clock are cheap."""
+    windows = parse_time_of_day("03:00-05:00 thu retail=20", "UTC", TODAY, 200)
+    market = SimpleNamespace(market=TERMS.market)
+    terms = replace(TERMS, retail_micro_per_kwh=320_000).extend(time_of_day=windows)
+    server = SimpleNamespace(values=AsyncMock(return_value=[TermsHistory([terms])]))
+    starts = range(NOON_S, NOON_S + 86_400, LENGTH_S)
+    past = slots(10, lambda _: (100, 0))
+    prices = [SlotPrice(slot.start_s, 320_000, 80_000, need_wh=500) for slot in past]
+    prices += asyncio.run(fetch_window_prices(server, market, starts))
+    store = SimpleNamespace(
+        since=lambda _: [SimpleNamespace(energy=slot) for slot in past],
+        prices=lambda _: prices,
+        count_waiting=lambda: 0,
+    )
+    shift = compute_overview(store, OwnPrices(), UTC, LENGTH_S, NOON_S).load_shift
+    assert shift == (NOON_S + 15 * 3600, NOON_S + 17 * 3600, pytest.approx(0.24))

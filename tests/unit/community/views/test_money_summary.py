@@ -70,7 +70,8 @@ def estimate(folder: Path, members=("m1", "m2")):
 @pytest.mark.parametrize("mode", ["sharing", "trading", "contracts"])
 def test_every_front_end_shows_the_same_summary(mode, request, tmp_path):
     if mode == "trading":
-        folder = trading_invoices.invoice_november(tmp_path)
+        # Prices that bind would hold only for coming days.
+        folder = trading_invoices.invoice_november(tmp_path, "--term", "supplier_prices=common")
     else:
         folder = request.getfixturevalue("books" if mode == "sharing" else "market").folder
     member = "m3" if mode == "contracts" else "m1"
