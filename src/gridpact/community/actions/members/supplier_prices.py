@@ -94,7 +94,13 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         # The database comes first, because after a crash the agents sign what it has.
         _store_prices(office, person, prices, session.today)
         if find_binding_terms(office.view) is None:
-            return ActionOutcome(None, Message("The comparison prices are saved."))
+            text = Message("The comparison prices are saved.")
+            if prices.retail_windows or prices.feed_in_windows:  # Only bills divide energy by them.
+                text = Message(
+                    "The comparison prices are saved, but savings ignore the hours with other "
+                    "prices."
+                )
+            return ActionOutcome(None, text)
         if not person.sealed_key:
             text = Message(
                 "The prices change only comparisons, because the member holds its own key and "
