@@ -85,8 +85,8 @@ def plot_prices(
     high, low = (_format(translator, line[0][1], 1) for line in (retail, feed_in))
     description = translator.gettext(
         "The members' price over the day, between {feed_in} for feed-in and {retail} at retail.",
-        feed_in=low,
-        retail=high,
+        feed_in=_format(translator, min(y for _, y in feed_in), 1),
+        retail=_format(translator, max(y for _, y in retail), 1),
     )
     plot = _plot_day(day, description, unit, min(0, *values), 1.1 * max(values), translator, height)
     plot.add_path([*retail, *reversed(feed_in)], "f-grid-soft")

@@ -52,6 +52,11 @@ class Agent(NamedTuple):
     obstacle: Message | None
     """The reason why the web app cannot change the instructions; None if it can."""
 
+    @property
+    def has_own_key(self) -> bool:
+        """Whether the member signs on its own device."""
+        return self.obstacle is _OWN_KEY
+
 
 def read_agent(context: RequestContext, *, after_leaving: bool = False) -> Agent | None:
     """Return the member's agent; None in a market without agents, and by default after leaving."""

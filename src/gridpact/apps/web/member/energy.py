@@ -12,7 +12,7 @@ from gridpact.apps.web.charts.plot import Plot
 from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
-from gridpact.apps.web.member.prices import read_charges
+from gridpact.apps.web.member.prices import read_charges, read_slot_charges
 from gridpact.community.billing.carbon_sources import GridSources, read_grid_sources
 from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
@@ -130,9 +130,8 @@ class EnergyReader:
             length_s = slot.end_s - slot.start_s
             if now.timestamp() <= slot.end_s + LIVE_SLOTS * length_s:
                 end = datetime.fromtimestamp(slot.end_s, now.tzinfo)
-                totals = sum_slots([slot])
-                prices = self._compute_prices(totals, day, None)
-                split = _split(totals, day, length_s, prices)._replace(time=end)
+                prices = self._compute_slot_prices(slot)
+                split = _split(sum_slots([slot]), day, length_s, prices)._replace(time=end)
                 return split._replace(shares=[]) if day in self._device_days else split
         if self._settled is None:
             return None
@@ -200,6 +199,15 @@ class EnergyReader:
         if saving:
             return _Prices(saving.price_micro_per_kwh, sale)
         return _Prices(add_charges(Side.BID, totals.paid_nano, totals.bought_wh), sale)
+
+    def _compute_slot_prices(self, slot: Slot) -> _Prices:
+        def add_charges(side: Side, price: int | None) -> int | None:
+            if price is None:
+                return None
+            return read_slot_charges(self._context, [slot.start_s], side)[slot.start_s].add(price)
+
+        purchase = add_charges(Side.BID, slot.price_micro_per_kwh)
+        return _Prices(purchase, add_charges(Side.OFFER, slot.sale_price_micro_per_kwh))
 
     def _read_savings(self, period: Period, days: dict[date, Totals]) -> _Savings:
         if self._context.folder.community is None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -9,7 +10,7 @@ from gridpact.apps.web.framework.forms import Form
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.member.access import find_person, list_sides
 from gridpact.apps.web.member.agent import Agent, change_instructions, format_input, read_agent
-from gridpact.apps.web.member.prices import Charges, read_charges
+from gridpact.apps.web.member.prices import Charges, read_charges, read_slot_charges
 from gridpact.community.member_types import Person
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.model import FeePayer, Phase, Settlement, Side, SlotState
@@ -17,6 +18,7 @@ from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.orderbook.rules import book_rules
 from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.own_prices import get_own_tariff
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import list_plans
 from gridpact.ledger.settlement.network_fees import price_limits
@@ -101,7 +103,7 @@ def _read_charges(context: RequestContext, member: str) -> dict[str, Charges]:
 
 
 def _read_price_range(context: RequestContext) -> tuple[int, int]:
-    """Return the lowest and highest price of the standing tariff and of the open slots."""
+    """Return the lowest and highest price of the terms and of the open slots."""
     now_s = int(context.now.timestamp())
     with context.folder.read_ledger() as view:
         market = view.genesis.markets[0]
@@ -112,14 +114,14 @@ def _read_price_range(context: RequestContext) -> tuple[int, int]:
             if (slot := view.get(slot_key(market.market, start_s), SlotState))
         ]
         if terms := get_terms(view, market.market, now_s):
-            tariffs.append(terms.build_tariff(terms.first_day))
+            tariffs += terms.list_tariffs()
     payer = getattr(market.rules, "fee_payer", FeePayer.BUYER)
     lows, highs = zip(*(price_limits(payer, tariff) for tariff in tariffs), strict=True)
     return max(0, min(lows)), max(highs)
 
 
 def read_default_quotes(context: RequestContext) -> dict[str, list[int]] | None:
-    """Return the default quotes of the coming slots by instruction key, at the standing tariff.
+    """Return the default quotes of the coming slots by instruction key, with all charges.
 
     The result is empty if no sums are public, and None if quotes do not follow scarcity.
     """
@@ -131,13 +133,25 @@ def read_default_quotes(context: RequestContext) -> dict[str, list[int]] | None:
         terms = get_terms(view, market.market, now_s)
         if terms is None or not terms.follows_scarcity:
             return None
-        known = forecast_coverage(view, view.store, now_s).values()
-    band = price_limits(book_rules(market).fee_payer, terms.build_tariff(terms.first_day))
-    return {
-        name: [quote_by_scarcity(side, band, coverage) for coverage in (BALANCED, *known)]
-        for name, side in zip(QUOTES, (Side.BID, Side.OFFER), strict=True)
-        if known
-    }
+        known = forecast_coverage(view, view.store, now_s)
+        payer = book_rules(market).fee_payer
+        bands = {}
+        for start_s in known:
+            day = datetime.fromtimestamp(start_s, context.now.tzinfo).date().isoformat()
+            tariff = (get_terms(view, market.market, start_s) or terms).build_slot_tariff(
+                day, start_s
+            )
+            own = get_own_tariff(view, market.market, context.member, start_s, tariff)
+            bands[start_s] = price_limits(payer, tariff), price_limits(payer, own)
+    quotes = {}
+    for name, side in zip(QUOTES, (Side.BID, Side.OFFER), strict=True):
+        charges = read_slot_charges(context, bands, side)
+        quotes[name] = [
+            charges[start_s].add(quote_by_scarcity(side, band, coverage, own_band))
+            for start_s, (band, own_band) in bands.items()
+            for coverage in (BALANCED, known[start_s])
+        ]
+    return quotes if known else {}
 
 
 def build_limits_form(context: RequestContext, limits: Limits) -> Form:

@@ -30,6 +30,7 @@ from gridpact.apps.web.member.periods import Length
 from gridpact.apps.web.member.schedule import offers_schedule
 from gridpact.apps.web.member.supplier_form import handle_supplier_form
 from gridpact.apps.web.member.supply.signing import open_reader
+from gridpact.apps.web.member.trading.supplier import find_supplier_terms
 from gridpact.community.views.members.meters import list_meters
 
 
@@ -63,6 +64,7 @@ def show_overview(
         split=reader.read_split(),
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,
+        has_supplier=not (has_left or is_refresh) and find_supplier_terms(context) is not None,
         has_schedule=offers_schedule(context),
         has_certificates=offers_certificates(context),
         has_allowances=offers_allowances(context),
@@ -78,7 +80,7 @@ def show_overview(
 
 @route("/me/supplier", http_method=["GET", "POST"], guards=MEMBERS_ONLY, sync_to_thread=True)
 def edit_supplier_prices(request: WebRequest) -> Response[Any]:
-    """Show or save the prices with which the member's savings are compared."""
+    """Show or save the prices of the member's own supplier."""
     return handle_supplier_form(request, require_person(get_context(request)), "/me")
 
 

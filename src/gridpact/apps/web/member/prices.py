@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from datetime import UTC, date, timedelta
+from collections.abc import Iterable
+from datetime import UTC, date, datetime, timedelta
 from statistics import fmean
 from typing import NamedTuple
 
 from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.community.views.contracts.savings import add_vat
-from gridpact.core.model import FeePayer, Side, SlotState
+from gridpact.community.views.summary.service import MoneyView
+from gridpact.core.model import FeePayer, Side, SlotState, SlotTariff
 from gridpact.core.units import PERMILLE
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.ledger.rules.keys import slot_key
@@ -35,29 +37,61 @@ class Charges(NamedTuple):
 
 
 def read_charges(context: RequestContext, day: date, side: Side, member: str = "") -> Charges:
-    """Return the charges on a day's purchases or sales, by default of the signed-in member."""
+    """Return the charges on a day's purchases or sales, by default of the signed-in member.
+
+    With an office, they are those outside any time windows.
+    """
     if context.folder.community is None:
-        return _read_tariffs(context, day, side)
-    member = member or context.member
+        return _read_mean_charges(context, day, side)
+    return _build_charges(context.community.read().money, member or context.member, day, side)
+
+
+def read_slot_charges(
+    context: RequestContext, starts_s: Iterable[int], side: Side
+) -> dict[int, Charges]:
+    """Return the signed-in member's charges in each slot, by its start."""
+    if context.folder.community is None:
+        return _read_tariffs(context, starts_s, side)
     money = context.community.read().money
-    prices = money.get_comparison(member, day)
+    days = {at_s: datetime.fromtimestamp(at_s, context.now.tzinfo).date() for at_s in starts_s}
+    return {s: _build_charges(money, context.member, day, side, s) for s, day in days.items()}
+
+
+def _build_charges(
+    money: MoneyView, member: str, day: date, side: Side, start_s: int | None = None
+) -> Charges:
+    prices = money.get_comparison(member, day, start_s)
     if side == Side.OFFER:
         return Charges(grid_micro_per_kwh=prices.feed_in)
     return Charges(prices.network_fee, money.get_purchase_rate(member, day), prices.retail)
 
 
-def _read_tariffs(context: RequestContext, day: date, side: Side) -> Charges:
-    """Return the mean charges of a day's slots in a market without an office, and so no VAT."""
+def _read_mean_charges(context: RequestContext, day: date, side: Side) -> Charges:
+    """Return the mean charges of a day's slots in a market without an office."""
     first_s, end_s = (midnight_s(day + timedelta(n), context.now.tzinfo or UTC) for n in (0, 1))
     with context.folder.read_ledger() as view:
-        market = view.genesis.markets[0]
-        starts_s = range(first_s + -first_s % market.slot_length_s, end_s, market.slot_length_s)
-        slots = (view.get(slot_key(market.market, start_s), SlotState) for start_s in starts_s)
-        tariffs = [slot.tariff for slot in slots if slot]
-    if not tariffs:
+        length_s = view.genesis.markets[0].slot_length_s
+    slots = _read_tariffs(context, range(first_s + -first_s % length_s, end_s, length_s), side)
+    known = [charges for charges in slots.values() if charges.grid_micro_per_kwh is not None]
+    if not known:
         return Charges()
+    fee = round(fmean(charges.fee_micro_per_kwh for charges in known))
+    return Charges(fee, 0, round(fmean(charges.grid_micro_per_kwh or 0 for charges in known)))
+
+
+def _read_tariffs(
+    context: RequestContext, starts_s: Iterable[int], side: Side
+) -> dict[int, Charges]:
+    """Return the charges of slots in a market without an office, and so without VAT."""
+    with context.folder.read_ledger() as view:
+        market = view.genesis.markets[0]
+        slots = {s: view.get(slot_key(market.market, s), SlotState) for s in starts_s}
     payer = getattr(market.rules, "fee_payer", FeePayer.BUYER)
-    fee = round(fmean(fee_micro_per_kwh(payer, side, tariff) for tariff in tariffs))
-    if side == Side.OFFER:
-        return Charges(-fee, 0, round(fmean(tariff.feed_in_micro_per_kwh for tariff in tariffs)))
-    return Charges(fee, 0, round(fmean(tariff.retail_micro_per_kwh for tariff in tariffs)))
+
+    def convert(tariff: SlotTariff) -> Charges:
+        fee = fee_micro_per_kwh(payer, side, tariff)
+        if side == Side.OFFER:
+            return Charges(-fee, 0, tariff.feed_in_micro_per_kwh)
+        return Charges(fee, 0, tariff.retail_micro_per_kwh)
+
+    return {s: convert(slot.tariff) if slot else Charges() for s, slot in slots.items()}

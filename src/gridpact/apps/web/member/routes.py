@@ -81,7 +81,7 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [statements.show_statements, statements.download_own_statement]
         handlers += [meters.show_meters, meters.name_meters, overview.edit_supplier_prices]
         if folder.has_market:
-            handlers.append(trading.cast_vote)
+            handlers += [trading.cast_vote, trading.set_supplier_prices]
         handlers.append(schedule.choose_automation)
         handlers.append(investment.show_investment)
     else:

@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING, Any
 from gridpact.apps.web.framework.actions import perform
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
-from gridpact.apps.web.framework.request_context import WebRequest, get_context
+from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
 from gridpact.community.database.supplier_prices import read_supplier_prices
-from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
+from gridpact.community.tariffs.own_windows import format_own_windows, parse_own_windows
+from gridpact.community.tariffs.prices import cents_text
+from gridpact.community.trading.own_prices import find_binding_day
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -22,21 +24,55 @@ if TYPE_CHECKING:
 _FIELDS = ("retail", "feed_in")
 
 
+def build_supplier_form(context: RequestContext, person: Person) -> Form:
+    """Return the form with a member's newest prices; windows have fields of their own."""
+    stored = read_supplier_prices(context.community.read().office.folder)[person.id]
+    form = Form()
+    for name, price, windows in (
+        ("retail", stored.retail_micro_per_kwh, stored.retail_windows),
+        ("feed_in", stored.feed_in_micro_per_kwh, stored.feed_in_windows),
+    ):
+        form.values[name] = "" if price is None else cents_text(price)
+        form.values[f"{name}_windows"] = format_own_windows(windows)
+    symbol = context.translator.decimal_symbol
+    return Form({name: text.replace(".", symbol) for name, text in form.values.items()})
+
+
+def save_supplier_form(request: WebRequest, person: Person, form: Form) -> Message | None:
+    """Store the submitted prices and return the confirmation; None if the form has errors."""
+    retail, feed_in = (_read_price_text(form, name) for name in _FIELDS)
+    if not form.is_valid:
+        return None
+    try:
+        return perform(request, SetSupplierPrices.from_texts(person.id, retail, feed_in)).summary
+    except InputError as error:
+        form.add_problems(error, {name: name for name in _FIELDS})
+    if form.problems and get_context(request).member:  # They may name files on the server.
+        form.problems = [Message("This cannot be saved now. Try again later.")]
+    return None
+
+
+def _read_price_text(form: Form, name: str) -> str:
+    """Return a price with its windows, in the notation of the action."""
+    if ":" not in form.values.get(name, ""):  # Windows may also follow in the price's own field.
+        form.read_decimal(name, 4)
+    windows = form.read_text(f"{name}_windows", max_length=1000)
+    try:
+        parse_own_windows(windows, name)
+    except ValueError:
+        text = Message("Write each span of hours once, in quarter hours and with its price.")
+        form.reject(f"{name}_windows", text)
+    return "; ".join(filter(None, (form.read_text(name), windows)))
+
+
 def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Response[Any]:
     """Show the stored prices, or save the submitted ones and return to `back`."""
     context, form = get_context(request), get_form(request)
+    if request.method != "POST":
+        form = build_supplier_form(context, person)
+    elif confirmation := save_supplier_form(request, person, form):
+        return redirect(request, back, confirmation)
     office = context.community.read().office
-    if request.method == "POST":
-        texts = [form.values.get(name, "") for name in _FIELDS]
-        try:
-            outcome = perform(request, SetSupplierPrices.from_texts(person.id, *texts))
-            return redirect(request, back, outcome.summary)
-        except InputError as error:
-            form.add_problems(error, {name: name for name in _FIELDS})
-            if form.problems and context.member:  # They may name files on the server.
-                form.problems = [Message("This cannot be saved now. Try again later.")]
-    else:
-        form = Form(format_supplier_prices(read_supplier_prices(office.folder)[person.id]))
     return render(
         request,
         "member/supplier.html",

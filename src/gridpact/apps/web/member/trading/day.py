@@ -10,7 +10,7 @@ from typing import NamedTuple
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.energy_chart import SMALL_HEIGHT, UNITS, DayAxis, build_day_axis
-from gridpact.apps.web.member.prices import read_charges
+from gridpact.apps.web.member.prices import Charges, read_slot_charges
 from gridpact.apps.web.member.trading.positions import Position
 from gridpact.community.views.energy.types import Slot
 from gridpact.core.model import Side
@@ -56,7 +56,6 @@ def read_trading_day(
     """Return a day's metered slots, continued by the trades of the slots without readings."""
     slots = context.folder.history.read_slots(context.member, day)
     axis = build_day_axis(context.translator, day, slots, context.now)
-    charges = read_charges(context, day, side)
     exchanges = [item for slot in slots for item in _divide_slot(slot, side) if item.energy_wh > 0]
     unmetered = range(slots[-1].end_s if slots else axis.bounds[0], axis.bounds[1])
     for trade in trades:
@@ -64,24 +63,35 @@ def read_trading_day(
             price = trade.price_micro_per_kwh
             amount_nano = None if price is None else price * trade.energy_wh
             exchanges.append(_Exchange(trade.start_s, "agreed", trade.energy_wh, amount_nano))
+    charges = read_slot_charges(context, {item.start_s for item in exchanges}, side)
 
     def compute_price(items: Sequence[_Exchange]) -> int | None:
-        if any(item.amount_nano is None for item in items):
+        amounts_nano = [_add_charges_nano(item, charges[item.start_s]) for item in items]
+        if None in amounts_nano:
             return None
-        total_nano = sum(item.amount_nano or 0 for item in items)
-        return charges.add(total_nano // sum(item.energy_wh for item in items))
+        return sum(filter(None, amounts_nano)) // sum(item.energy_wh for item in items)
 
     parts = {}
     for source, colour in _COLOURS.items():
         if own := [item for item in exchanges if item.source == source]:
-            price = charges.grid_micro_per_kwh if source == "grid" else compute_price(own)
-            parts[source] = Part(colour, sum(item.energy_wh for item in own), price)
+            parts[source] = Part(colour, sum(item.energy_wh for item in own), compute_price(own))
     hours = defaultdict(list)
     for item in exchanges:
         if item.source != "grid":
             hours[axis.find_bar(item.start_s)].append(item)
     prices = [mean for mean in map(compute_price, hours.values()) if mean is not None]
     return TradingDay(parts, prices, _draw_hours(context.translator, axis, side, exchanges))
+
+
+def _add_charges_nano(exchange: _Exchange, charges: Charges) -> int | None:
+    """Return an exchange's amount with all charges of its slot; None if it is unknown."""
+    if exchange.source == "grid":
+        price = charges.grid_micro_per_kwh
+    elif exchange.amount_nano is None:
+        price = None
+    else:
+        price = charges.add(exchange.amount_nano // exchange.energy_wh)
+    return None if price is None else price * exchange.energy_wh
 
 
 def _divide_slot(slot: Slot, side: Side) -> Iterator[_Exchange]:

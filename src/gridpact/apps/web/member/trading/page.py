@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import date, datetime
-from functools import cache, partial
+from functools import partial
 from typing import Any, Literal
 
 from litestar import Response, get, post
@@ -14,7 +14,13 @@ from litestar.params import FromQuery
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
-from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_person, list_sides
+from gridpact.apps.web.member.access import (
+    MEMBERS_ONLY,
+    call_market,
+    find_person,
+    list_sides,
+    require_person,
+)
 from gridpact.apps.web.member.agent import Agent, read_agent, submit_instructions
 from gridpact.apps.web.member.energy import EnergyReader
 from gridpact.apps.web.member.instruction_form import Group, build_form, list_groups, read_changes
@@ -25,10 +31,12 @@ from gridpact.apps.web.member.limits import (
     save_limits,
 )
 from gridpact.apps.web.member.periods import Period
-from gridpact.apps.web.member.prices import read_charges
+from gridpact.apps.web.member.prices import read_slot_charges
+from gridpact.apps.web.member.supplier_form import save_supplier_form
 from gridpact.apps.web.member.trading.day import read_trading_day
 from gridpact.apps.web.member.trading.positions import Position, read_positions
 from gridpact.apps.web.member.trading.standing import describe_own_standing
+from gridpact.apps.web.member.trading.supplier import describe_supplier, find_supplier_terms
 from gridpact.apps.web.member.trading.vote import describe_vote, save_vote
 from gridpact.community.views.trading.standing import has_standings
 from gridpact.core.model import Side
@@ -62,6 +70,20 @@ async def open_section(request: WebRequest) -> Response[Any]:
 async def open_orders(request: WebRequest) -> Response[Any]:
     """Lead to the orders and trades. With supply contracts, this address has a page of its own."""
     return redirect(request, _locate("positions"))
+
+
+@post(PATH, guards=MEMBERS_ONLY, sync_to_thread=True)
+def set_supplier_prices(request: WebRequest) -> Response[Any]:
+    """Store the prices of the member's own supplier."""
+    context = get_context(request)
+    form = get_form(request)
+    if (agent := read_agent(context)) is None or find_supplier_terms(context) is None:
+        raise NotFoundException
+    if agent.obstacle is not None:
+        form.problems.append(agent.obstacle)
+    elif confirmation := save_supplier_form(request, require_person(context), form):
+        return redirect(request, f"{PATH}#supplier", confirmation)
+    return _render_page(request, {"supplier_form": form})
 
 
 @post("/me/limits", guards=MEMBERS_ONLY)
@@ -121,11 +143,14 @@ def _render_page(
         market = view.genesis.markets[0]
     groups = _list_groups(context, agent) if agent else []
     query = request.query_params
+    starts_s = {
+        item.start_s for item in (*positions.orders, *positions.trades, *positions.contracts)
+    }
     values = {
         **_describe_day(context, positions.slot_trades, day, side),
         "positions": positions,
         "rating": rating,
-        "read_charges": cache(partial(read_charges, context)),
+        "slot_charges": {own: read_slot_charges(context, starts_s, own) for own in Side},
         "to_local": partial(datetime.fromtimestamp, tz=context.now.tzinfo),
         "agent": agent,
         "can_cancel": agent and load_agent(market.mechanism).pause is not None,
@@ -140,6 +165,8 @@ def _render_page(
     if "x-refresh" not in request.headers:
         if limits and "buy_quote" in limits.prices:
             values["default_quotes"] = read_default_quotes(context)
+        if agent and (terms := find_supplier_terms(context)):
+            values |= describe_supplier(context, terms, agent)
         if context.folder.community and has_standings(context.community.read().office):
             values |= describe_own_standing(request, PATH)
         if context.folder.has_elections:

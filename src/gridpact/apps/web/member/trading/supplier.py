@@ -1,0 +1,126 @@
+"""The trading page's main control: the prices of the member's own supplier, where they bind."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import date
+from itertools import takewhile
+from typing import TYPE_CHECKING, Any
+
+from gridpact.apps.web.member.access import require_person
+from gridpact.apps.web.member.supplier_form import build_supplier_form
+from gridpact.apps.web.member.trading.supplier_effect import read_effect
+from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
+from gridpact.community.office import MARKET
+from gridpact.community.trading.own_prices import (
+    build_record,
+    do_prices_bind,
+    find_binding_terms,
+    find_next_day,
+    is_signed,
+)
+from gridpact.community.views.contracts.savings import add_vat
+from gridpact.community.views.members.prices import list_member_prices
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+from gridpact.ledger.rules.own_prices import OwnPrices, own_prices_key
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.apps.web.framework.request_context import RequestContext
+    from gridpact.apps.web.member.agent import Agent
+    from gridpact.community.database.supplier_prices import SupplierHistory
+    from gridpact.community.member_types import Person
+    from gridpact.community.office import Office
+    from gridpact.ledger.rules.terms import MarketTerms
+    from gridpact.operations.agents.instructions import Instructions
+
+_MARKET_EXCEPTIONS = {
+    "bilateral": Message(
+        "The fees of contracts, and damages or fines for shortfalls, come on top."
+    ),
+    "microgrid": Message("This market's transfers and damages can make a slot worse for you."),
+}
+
+
+def find_supplier_terms(context: RequestContext) -> MarketTerms | None:
+    """Return the terms under which a supplier's price binds; None if pages do not offer that."""
+    # Only the office knows a member's VAT, and so can convert the price on a supplier's bill.
+    if context.folder.community is None or not context.folder.has_market:
+        return None
+    return find_binding_terms(context.community.read().office.view)
+
+
+def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent) -> dict[str, Any]:
+    """Return the template's values for the form, the state of the prices and their effect."""
+    snapshot = context.community.read()
+    office = snapshot.office
+    person = require_person(context)
+    next_day = max(find_next_day(office.view) or date.min, date.fromisoformat(terms.first_day))
+    since = None
+    is_unsigned = False
+    if not agent.has_own_key:
+        history = read_supplier_history(office.folder)[person.id]
+        prices = history.on(date.max)
+        has_prices = prices != SupplierPrices()
+        is_unsigned = not _is_on_ledger(office, terms, person, prices, next_day)
+        if has_prices and not is_unsigned:
+            since = _find_first_day(office, terms, history)
+    else:
+        has_prices = office.value(own_prices_key(person.id, MARKET), OwnPrices) is not None
+    effect = read_effect(context, since or date.min)
+    exceptions = list(_list_exceptions(context, person, agent.instructions))
+    if agent.has_own_key:
+        exceptions.append(
+            Message("Orders and contracts that you sign yourself can have any price.")
+        )
+    if effect.is_allocated:
+        text = Message("On days that the grid operator allocates, you share energy at any price.")
+        exceptions.append(text)
+    vat_permille = snapshot.money.get_purchase_rate(person.id, next_day)
+    tariffs = terms.list_tariffs()
+    return {
+        "supplier_form": build_supplier_form(context, person),
+        "supplier_defaults": {
+            "retail": [add_vat(tariff.retail_micro_per_kwh, vat_permille) for tariff in tariffs],
+            "feed_in": [tariff.feed_in_micro_per_kwh for tariff in tariffs],
+        },
+        "has_prices": has_prices,
+        "is_unsigned": is_unsigned,
+        "holds_since": since,
+        "effect": effect,
+        "exceptions": exceptions,
+    }
+
+
+def _is_on_ledger(
+    office: Office, terms: MarketTerms, person: Person, prices: SupplierPrices, day: date
+) -> bool:
+    with suppress(InputError, ValueError):  # The office cannot sign such prices either.
+        record = build_record(office.settings, terms, person, prices, day)
+        return is_signed(office.view, person.id, record)
+    return False
+
+
+def _find_first_day(office: Office, terms: MarketTerms, history: SupplierHistory) -> date:
+    """Return the day since which the newest prices bind. Saving them again does not move it."""
+    prices = history.on(date.max)
+    entries = takewhile(lambda entry: entry[1] == prices, reversed(history.entries))
+    earlier = (item for item in reversed(office.terms.terms) if item.first_day <= terms.first_day)
+    binding_day = min(item.first_day for item in takewhile(do_prices_bind, earlier))
+    return max(min(day for day, _ in entries), date.fromisoformat(binding_day))
+
+
+def _list_exceptions(
+    context: RequestContext, person: Person, instructions: Instructions
+) -> Iterator[Message]:
+    """Yield the amounts besides the price of energy that can leave this member worse off."""
+    snapshot = context.community.read()
+    if text := _MARKET_EXCEPTIONS.get(snapshot.office.market.mechanism):
+        yield text
+    buys_certificates = instructions.certificate_premium or instructions.buy_certificates_below
+    if buys_certificates or getattr(instructions, "green", ()):
+        yield Message("The premiums that you offer for green energy come on top.")
+    if any(line.item.per != "kwh" for line in list_member_prices(snapshot, person, context.today)):
+        yield Message("The community's fees come on top.")

@@ -1,0 +1,173 @@
+"""The supplier's price on the trading page, and its effect."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from datetime import date
+
+import lxml.html
+import pytest
+from tests.support.trading_community import run
+from tests.support.trading_invoices import catch_up, report, start, trade
+from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
+
+from gridpact.apps.web.member import agent
+from gridpact.community.database.connection import write_database
+from gridpact.community.database.supplier_prices import (
+    SupplierHistory,
+    SupplierPrices,
+    read_supplier_prices,
+    save_supplier_history,
+)
+from gridpact.community.office import SETTINGS
+
+PATH = "/me/trading"
+EVENING = "time_of_day=14:00-21:00 retail=40 network_fee=10"
+
+
+@pytest.fixture(scope="module")
+def founded(tmp_path_factory):
+    """An auction with a price of 27 cents with all charges, and of 34.8 cents from 14:00."""
+    return start(tmp_path_factory.mktemp("supplier"), "auction", "--term", EVENING)
+
+
+@pytest.fixture
+def own(founded, tmp_path):
+    return shutil.copytree(founded, tmp_path / "c")
+
+
+@pytest.fixture(scope="module")
+def settled(founded, tmp_path_factory):
+    """Two days after Ada entered 30 cents, Ben 60, and the mill a feed-in price of 18."""
+    folder = shutil.copytree(founded, tmp_path_factory.mktemp("settled") / "c")
+    with browse(folder) as client:
+        for member, data in (
+            ("m1", {"retail": 30}),
+            ("m3", {"retail": 60}),
+            ("m4", {"feed_in": 18}),
+        ):
+            switch_member(client, member)
+            assert client.post(PATH, data=data).status_code == 200
+    trade(folder, 29, 16)
+    catch_up(folder, 30, 1)
+    report(folder, 29)
+    catch_up(folder, 30, 3)
+    return folder
+
+
+def read_text(page, element_id):
+    """Return the words of an element; "" if the page lacks it."""
+    element = lxml.html.fromstring(page.text).get_element_by_id(element_id, None)
+    return "" if element is None else " ".join(element.text_content().split())
+
+
+def read_prices(page):
+    fields = read_form(page, "supplier")
+    del fields["request_id"]
+    return fields
+
+
+def read_figures(page):
+    return [float(text) for text in re.findall(r"\d+\.\d+", read_text(page, "supplier-effect"))]
+
+
+def test_the_price_is_the_main_control_and_keeps_its_windows(own):
+    with browse(own) as client:
+        page = client.get(PATH)
+        assert read_prices(page) == {"retail": [""], "retail_windows": [""]}
+        assert "38.4\N{EN DASH}48.0" in read_text(page, "supplier")
+        assert lxml.html.fromstring(page.text).xpath("//details[not(@open)]//form[@id='limits']")
+        assert not read_text(page, "holds-since") + read_text(page, "exceptions")
+        page = client.post(PATH, data={"retail": "28,5", "retail_windows": "22:00-06:00 19"})
+        assert "29 November" in read_text(page, "holds-since")
+        fields = read_prices(page)
+        assert fields == {"retail": ["28.5"], "retail_windows": ["22:00-06:00 19"]}
+        client.post(PATH, data=fields | {"feed_in": "7"})
+        assert read_prices(client.get(PATH)) == fields | {
+            "feed_in": ["7"],
+            "feed_in_windows": [""],
+        }
+
+
+@pytest.mark.parametrize(
+    ("field", "text"), [("retail", "0.28"), ("retail", "1e1"), ("retail_windows", "22-6 19")]
+)
+def test_invalid_input_is_kept_and_changes_nothing(founded, field, text):
+    with browse(founded) as client:
+        page = client.post(PATH, data={"retail": "28", field: text})
+    assert page.status_code == 422
+    (marked,) = lxml.html.fromstring(page.text).xpath("//*[@aria-invalid]")
+    assert (marked.name, marked.value) == (field, text)
+    assert not read_supplier_prices(founded)
+
+
+def test_the_page_says_what_the_price_changed(settled):
+    with browse(settled) as client:
+        # Ada has half of Sun's 1.5 kWh from 8:00 to 14:00. At night, no neighbour has energy.
+        page = client.get(PATH)
+        bought_kwh, highest, declined_kwh = read_figures(page)
+        assert (bought_kwh, declined_kwh) == (4.5, 2)
+        assert 26 < highest <= 30
+        assert "29 November" in read_text(page, "holds-since")
+        switch_member(client, "m3")
+        bought_kwh, highest = read_figures(client.get(PATH))
+        assert bought_kwh == 6.5
+        assert highest == pytest.approx(34.8, abs=0.1)  # with the network fee of the window
+        switch_member(client, "m4")
+        sold_kwh, lowest, declined_kwh = read_figures(client.get(PATH))
+        assert declined_kwh == 3
+        assert sold_kwh > 0
+        assert lowest >= 18
+        switch_member(client, "m2")
+        assert not read_figures(client.get(PATH))
+
+
+def test_only_a_new_price_starts_a_new_effect(settled, tmp_path):
+    with browse(shutil.copytree(settled, tmp_path / "c")) as client:
+        before = read_figures(client.get(PATH))
+        assert read_figures(client.post(PATH, data={"retail": 30})) == before != []
+        page = client.post(PATH, data={"retail": 20})
+        assert not read_figures(page)
+        assert "December" in read_text(page, "holds-since")
+
+
+def test_a_price_that_the_ledger_lacks_is_not_said_to_hold(own):
+    with write_database(own) as db:
+        entry = date(2026, 11, 29), SupplierPrices(300_000)
+        save_supplier_history(db, "m1", SupplierHistory((entry,)))
+    with browse(own, can_write=False) as client:
+        page = client.get(PATH)
+    assert "does not use it yet" in read_text(page, "supplier")
+    assert not read_text(page, "holds-since")
+
+
+def test_a_member_with_its_own_key_gets_the_command_instead_of_the_form(founded, monkeypatch):
+    monkeypatch.setattr(agent, "holds_own_key", lambda *_: True)
+    with browse(founded) as client:
+        page = client.get(PATH)
+        assert client.post(PATH, data={"retail": 30}).status_code == 422
+    assert 'name="retail"' not in page.text
+    assert "--set supplier_retail=" in read_text(page, "supplier")
+    assert "sign yourself" in read_text(page, "exceptions")
+
+
+def test_an_exception_is_named_only_where_it_applies(own):
+    run("community", "instruct", own, "Ben Kern", "--set", "certificate_premium=2")
+    with browse(own) as client:
+        assert not read_text(client.get(PATH), "exceptions")
+        switch_member(client, "m3")
+        assert "premiums" in read_text(client.get(PATH), "exceptions")
+    path = own / SETTINGS
+    text = re.sub(r"(?m)^fee_per_month = \S+", "fee_per_month = 2", path.read_text("utf-8"))
+    path.write_text(text, "utf-8")
+    with browse(own) as client:
+        assert "fees" in read_text(client.get(PATH), "exceptions")
+
+
+def test_a_market_without_the_term_keeps_the_limits_as_its_main_control(tmp_path):
+    with browse(start(tmp_path, "auction", "--term", "supplier_prices=common")) as client:
+        page = client.get(PATH)
+        assert client.post(PATH, data={"retail": 30}).status_code == 404
+    assert not read_text(page, "supplier")
+    assert not lxml.html.fromstring(page.text).xpath("//details//form[@id='limits']")
