@@ -133,6 +133,9 @@ class RandomBench(TimedBench):
         if isinstance(info, inspect.ListType):
             length = max(info.min_length or 0, rng.choice([0, 1, 1, 1, SLOTS, SLOTS, 3]))
             return [self.draw(info.item_type, name) for _ in range(length)]
+        if isinstance(info, inspect.VarTupleType):
+            length = rng.randint(info.min_length or 0, 2)
+            return tuple(self.draw(info.item_type, name) for _ in range(length))
         if isinstance(info, inspect.UnionType):
             return self.draw(rng.choice(info.types), name)
         if isinstance(info, inspect.EnumType | inspect.LiteralType):

@@ -327,8 +327,9 @@ def values_of(info: inspect.Type) -> st.SearchStrategy:
         case inspect.ListType(item_type=item, min_length=low, max_length=high):
             maximum = 3 if high is None else high
             return st.lists(values_of(item), min_size=low or 0, max_size=maximum)
-        case inspect.VarTupleType(item_type=item):
-            return st.lists(values_of(item), max_size=3).map(tuple)
+        case inspect.VarTupleType(item_type=item, min_length=low, max_length=high):
+            maximum = min(3, high or 3)
+            return st.lists(values_of(item), min_size=low or 0, max_size=maximum).map(tuple)
         case inspect.TupleType(item_types=items):
             return st.tuples(*map(values_of, items))
         case inspect.UnionType(types=types):

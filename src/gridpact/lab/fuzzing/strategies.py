@@ -78,7 +78,7 @@ class Shapes:
             parts = value[len(value) - len(shape.fields) :]  # without the tag
             for field, part in zip(shape.fields, parts, strict=True):
                 self._learn(field.type, field.name, part)
-        elif isinstance(shape, inspect.ListType):
+        elif isinstance(shape, inspect.ListType | inspect.VarTupleType):
             for item in value:
                 self._learn(shape.item_type, name, item)
 
@@ -131,7 +131,7 @@ class Shapes:
             case inspect.BytesType():
                 max_size = shape.max_length or BYTES_MAX
                 return st.binary(min_size=shape.min_length or 0, max_size=max_size)
-            case inspect.ListType():
+            case inspect.ListType() | inspect.VarTupleType():
                 min_size = shape.min_length or 0
                 max_size = min(min_size + ITEMS_MAX, shape.max_length or INT64_MAX)
                 return st.lists(

@@ -259,6 +259,6 @@ def plain(value: object) -> object:
 
     if isinstance(value, Struct):
         return {name: plain(getattr(value, name)) for name in type(value).__struct_fields__}
-    if isinstance(value, list):
+    if isinstance(value, list | tuple):
         return [plain(item) for item in value]
     return value.hex() if isinstance(value, bytes) else value

@@ -79,7 +79,9 @@ def test_every_setting_has_a_labelled_field(office, trading, tmp_path):
     (trading / SETTINGS).write_text(moved, encoding="utf-8")
     with clicking(trading) as market:
         names[""] |= list_labelled(market, "")
-        assert list_labelled(market, "/market") >= set(KEYS) - {"carbon"}  # This one has none.
+        # This market has no carbon, and windows have several fields each.
+        terms = {*KEYS, "window1_hours"} - {"carbon", "time_of_day"}
+        assert list_labelled(market, "/market") >= terms
     text = example("Rosa", "Europe/Berlin", "de", get_shipped_profile("DE"), market=CONTRACTS)
     create_community(tmp_path / "organiser", text, Founding(mechanism="contracts"), None)
     with clicking(tmp_path / "organiser") as organiser:
