@@ -20,7 +20,7 @@ SECONDS_PER_WEEK = 7 * SECONDS_PER_DAY
 _EPOCH = date(1970, 1, 1)
 _CYCLE_S = 146_097 * SECONDS_PER_DAY
 """Dates and weekdays repeat after these 400 years."""
-_Offset = Annotated[int, Meta(gt=-SECONDS_PER_DAY, lt=SECONDS_PER_DAY)]
+_Offset = Annotated[int, Meta(ge=-SECONDS_PER_DAY, le=SECONDS_PER_DAY)]
 _TimeOfDay = Annotated[int, Meta(ge=0, le=SECONDS_PER_DAY)]
 
 
@@ -36,7 +36,7 @@ class ClockChange(Wire, frozen=True):
 
     earliest_s: Annotated[int, Meta(ge=0, le=366 * SECONDS_PER_DAY)]
     """Earliest time of the change, in seconds since 1 March, 00:00 UTC."""
-    week_s: Annotated[int, Meta(ge=0, lt=SECONDS_PER_WEEK)]
+    week_s: Annotated[int, Meta(ge=0, le=SECONDS_PER_WEEK - 1)]
     """Weekday and time of the change, as its Unix time modulo a week."""
     offset_s: _Offset
     """Local time minus UTC after the change."""
