@@ -21,7 +21,7 @@ START = datetime(2026, 5, 27, tzinfo=UTC)
 class Street:
     """Homes m1, m2, ... with hourly slots, and the grid operator's file at midnight."""
 
-    def __init__(self, parent, market, homes, owners, *, battery=BATTERY, wait="2h"):
+    def __init__(self, parent, market, homes, owners, *, battery=BATTERY, wait="2h", terms=()):
         """Give each home in `owners`, counted from 0, a battery; it plans unless that is None."""
         self.points = [f"AT{number + 1:031}" for number in range(2 * homes)]
         table = "Name;Zählpunkt;Richtung\n" + "".join(
@@ -29,8 +29,11 @@ class Street:
             for number, point in enumerate(self.points)
         )
         options = "--start", START.date(), "--time-zone", "UTC", "--term", f"wait={wait}"
+        options += tuple(f"--term={term}" for term in terms)
         self.folder = found(parent, market, *options, table=table).folder
         self.now, self.plans, self.rows = START, battery is not None, []
+        self.net_wh = []
+        """The homes' export minus import in each hour so far."""
         self.stored_wh = dict.fromkeys(owners, 0.0)
         for home in owners if self.plans else ():
             instruct(self.folder, f"m{home + 1}", battery)
@@ -38,21 +41,26 @@ class Street:
 
     def live(self, surplus_wh):
         """Go through some hours, given as rows of the homes' surplus, and let the ledger follow."""
-        for row in surplus_wh:
-            net_wh = list(row)
-            with read_ledger(self.folder / LEDGER) as view:
-                for home in self.stored_wh:
-                    net_wh[home] -= self._run_battery(view, home, row[home])
-            values = (f"{max(0, sign * wh) / 1000:.3f}" for wh in net_wh for sign in (-1, 1))
-            self.rows.append(f"{self.now:%d.%m.%Y %H:%M};{';'.join(values).replace('.', ',')}")
-            self.now += timedelta(hours=1)
-            self._report()
+        self.run_batteries(surplus_wh)
         run("community", "advance", self.folder, f"{self.now:%Y-%m-%dT%H:%M}")
         if self.now.hour == 0:
             path = self.folder.parent / f"until-{self.now:%m%d}.csv"
             path.write_text("\n".join([";".join(["Zeit", *self.points]), *self.rows]))
             run("community", "import", self.folder, path)
             self.rows = []
+
+    def run_batteries(self, surplus_wh):
+        """Go through some hours without the ledger, which is much quicker."""
+        for row in surplus_wh:
+            net_wh = list(row)
+            with read_ledger(self.folder / LEDGER) as view:
+                for home in self.stored_wh:
+                    net_wh[home] -= self._run_battery(view, home, row[home])
+            self.net_wh.append(net_wh)
+            values = (f"{max(0, sign * wh) / 1000:.3f}" for wh in net_wh for sign in (-1, 1))
+            self.rows.append(f"{self.now:%d.%m.%Y %H:%M};{';'.join(values).replace('.', ',')}")
+            self.now += timedelta(hours=1)
+            self._report()
 
     def read_cost(self, home, day):
         """Return a day's cost without VAT: the ledger's bill, and the supplier's and the fee."""

@@ -18,7 +18,8 @@ from gridpact.core.text.times import zone_of
 from gridpact.core.units import PERMILLE, QUANTITY_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.ledger.rules.keys import slot_key, tariff_key
 from gridpact.ledger.rules.order_limits import cap_total_wh
-from gridpact.ledger.rules.terms import MarketTerms
+from gridpact.ledger.rules.own_prices import get_own_tariff
+from gridpact.ledger.rules.terms import MarketTerms, get_terms
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.operations.agents.battery import BatteryReport, BatterySize
 from gridpact.operations.agents.battery_history import PastSlot, list_past_days
@@ -76,18 +77,24 @@ def plan_battery(
     first_s = context.now_s - (context.now_s - terms.start_s) % length_s
     starts = range(first_s, first_s + HORIZON_S, length_s)
     tariffs = list(_list_tariffs(context, terms, starts))
+    own_tariffs = [
+        get_own_tariff(context.view, context.market.market, context.party, at_s, tariff)
+        for at_s, tariff in zip(starts, tariffs, strict=True)
+    ]
     past = align_days(days, [datetime.fromtimestamp(at_s, zone) for at_s in starts], length_s)
     surplus_wh, demand_wh, supply_wh, price_permille = np.array(list(past)).T
     lowest, highest = np.array([price_limits(payer, tariff) for tariff in tariffs]).T
-    band = np.maximum(0, highest - lowest)
-    sale_margin = band * price_permille // PERMILLE
-    purchase_margin = (band - sale_margin) * (PERMILLE + vat_permille) // PERMILLE
-    prices = (lowest + sale_margin.sum(axis=0) // len(days)).tolist()
+    own_lowest, own_highest = np.array([price_limits(payer, own) for own in own_tariffs]).T
+    local = lowest + np.maximum(0, highest - lowest) * price_permille // PERMILLE
+    # A member stays out where the local price is worse than its own supplier's.
+    sale_margin = np.maximum(0, local - own_lowest)
+    purchase_margin = np.maximum(0, own_highest - local) * (PERMILLE + vat_permille) // PERMILLE
+    prices = (local.sum(axis=0) // len(days)).tolist()
     slots = [
         SlotTerms(
             _add_vat(tariff, vat_permille), *_limit_exchange_wh(context, instructions, at_s, price)
         )
-        for at_s, tariff, price in zip(starts, tariffs, prices, strict=True)
+        for at_s, tariff, price in zip(starts, own_tariffs, prices, strict=True)
     ]
     cases = Cases(surplus_wh, demand_wh, supply_wh, purchase_margin, sale_margin)
     return plan_modes(given, reports[-1], starts, slots, cases)
@@ -115,7 +122,7 @@ def align_days(
 
 
 def _list_tariffs(context: Context, terms: MarketTerms, starts: range) -> Iterator[SlotTariff]:
-    """Yield each slot's tariff; until it is published, that of the same time on an earlier day."""
+    """Yield each slot's tariff; until it is published, that of its window or an earlier day."""
     view, market = context.view, context.market.market
 
     def read(at_s: int) -> SlotTariff | None:
@@ -123,8 +130,11 @@ def _list_tariffs(context: Context, terms: MarketTerms, starts: range) -> Iterat
         return slot.tariff if slot else view.get(tariff_key(market, at_s), SlotTariff)
 
     for start_s in starts:
-        known = (read(start_s - age * SECONDS_PER_DAY) for age in range(3))
-        yield next(filter(None, known), None) or terms.build_tariff(terms.first_day)
+        coming = get_terms(view, market, start_s) or terms
+        # Windows differ by weekday and month, so an earlier day would mislead.
+        ages = range(1 if terms.time_of_day or coming.time_of_day else 3)
+        known = (read(start_s - age * SECONDS_PER_DAY) for age in ages)
+        yield next(filter(None, known), None) or coming.build_slot_tariff(coming.first_day, start_s)
 
 
 def _add_vat(tariff: SlotTariff, vat_permille: int) -> SlotMarket:
