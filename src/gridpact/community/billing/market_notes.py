@@ -116,7 +116,10 @@ def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[M
     if follows_corrections:
         yield Message("Later corrections and purchases of certificates can change what is retired.")
     if any(office.entries.get(corrected_carbon_key(member, name)) for name in names):
-        yield Message("The CO2 figures include the corrected readings.")
+        if office.genesis.network:  # The power flow is not solved again.
+            yield Message("The CO2 figures include an estimate for the corrected readings.")
+        else:
+            yield Message("The CO2 figures include the corrected readings.")
     elif follows_corrections:
         if traced:
             yield Message("CO2 was traced with the readings known when each day became final.")
