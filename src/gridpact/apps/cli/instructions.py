@@ -57,8 +57,14 @@ def parse_value(text: str) -> Any:
         return text  # A word needs no quotes, and validation names any other mistake.
 
 
-def print_instructions(mechanism: str, given: Mapping[str, Any], *, as_json: bool) -> None:
-    """Print every instruction of a market with its value, marking the defaults."""
+def print_instructions(
+    mechanism: str,
+    given: Mapping[str, Any],
+    supplier_prices: Mapping[str, float | str] | None = None,
+    *,
+    as_json: bool,
+) -> None:
+    """Print every instruction of a market, marking the defaults, and any supplier's prices."""
     from rich.console import Console
     from rich.table import Table
     from rich.text import Text
@@ -74,7 +80,8 @@ def print_instructions(mechanism: str, given: Mapping[str, Any], *, as_json: boo
             meant = f"for {100 * cents:g} cents, set {key}={100 * cents:g}"
             typer.echo(f"! {key}={cents:g} is less than one cent per kWh; {meant}", err=True)
     if as_json:
-        print_json({"given": dict(given), "defaults": defaults})
+        signed = {"supplier_prices": dict(supplier_prices)} if supplier_prices else {}
+        print_json({"given": dict(given), "defaults": defaults, **signed})
         return
     table = Table.grid(padding=(0, 2))
     for key, value in (defaults | dict(given)).items():
@@ -90,4 +97,7 @@ def print_instructions(mechanism: str, given: Mapping[str, Any], *, as_json: boo
         table.add_row(
             Text(name), Text(shown, overflow="fold"), "" if key in given else Text("default", "dim")
         )
+    for key, value in (supplier_prices or {}).items():
+        shown = value if isinstance(value, str) else f"{value:g} cents per kWh"
+        table.add_row(key, Text(shown, overflow="fold"))
     Console(highlight=False).print(table)

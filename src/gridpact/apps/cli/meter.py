@@ -289,17 +289,35 @@ def instruct(
 ) -> None:
     """Show or change the standing instructions of a member who holds their own key.
 
-    Example: `gridpact meter instruct meter.toml --set sell_above=12`
+    `--set` also takes the prices of the member's own supplier: `supplier_retail` with all taxes,
+    `supplier_feed_in`, and `supplier_time_of_day`. `--from` leaves these as they are.
+
+    Example: `gridpact meter instruct meter.toml --set supplier_retail=32`
     """
     from gridpact.apps.meter.settings import read_meter
+    from gridpact.operations.agents.contract import load_agent
+    from gridpact.operations.agents.instructions import encode_instructions
 
     config = read_meter(file)
     client, orders = _connect(config, file), config.settings.orders
     account = client.fetch_account()
-    if changes or source:
-        client.replace_instructions(apply_changes(account.instructions, source, changes or ()))
+    price_changes = [change for change in changes or () if change.startswith("supplier_")]
+    other_changes = [change for change in changes or () if change not in price_changes]
+    table = apply_changes(account.instructions, source, other_changes)
+    if price_changes:
+        if other_changes or source:  # A wrong instruction must not leave the prices changed.
+            encode_instructions(load_agent(account.mechanism).instructions, table)
+        prices = apply_changes(client.fetch_supplier_prices(), None, price_changes)
+        if day := client.replace_supplier_prices(prices):
+            typer.echo(f"The change of your supplier's prices holds from {day}.", err=True)
+        else:
+            text = "They have no effect until the community sets the term supplier_prices=own."
+            typer.echo(f"Your supplier's prices are signed. {text}", err=True)
+    if other_changes or source:
+        client.replace_instructions(table)
         account = client.fetch_account()
-    print_instructions(account.mechanism, account.instructions, as_json=as_json)
+    prices = client.fetch_supplier_prices()
+    print_instructions(account.mechanism, account.instructions, prices, as_json=as_json)
     if orders is not None and orders.as_instructions():
         typer.echo(f"The prices in {file} take precedence over these.", err=True)
 

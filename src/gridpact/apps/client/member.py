@@ -31,12 +31,14 @@ from gridpact.apps.client.messages import (
 from gridpact.apps.client.rejections import advise_on_order
 from gridpact.apps.client.server import Server, ServerError
 from gridpact.apps.client.signer import Signer
+from gridpact.apps.client.supplier_prices import build_own_prices, read_supplier_prices
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.codec import Name, Wire, decode
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Side, Verdict
 from gridpact.core.units import MS_PER_S, QUANTITY_MAX
 from gridpact.ledger.rules.keys import ballot_key
+from gridpact.ledger.rules.own_prices import SetOwnPrices
 from gridpact.ledger.rules.standing_instructions import SetInstructions
 from gridpact.ledger.rules.transactions import (
     Ballot,
@@ -106,6 +108,32 @@ class MemberClient:
             await _send(server, signer, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)
 
         self._call(send)
+
+    def fetch_supplier_prices(self) -> dict[str, float | str]:
+        """Fetch the signed prices of the member's own supplier, as `replace_supplier_prices`."""
+        state = self._call(lambda server, signer: signer.fetch(server, STATE_PATH, MemberState))
+        return read_supplier_prices(state, self._member)
+
+    def replace_supplier_prices(self, prices: Mapping[str, float | str]) -> date | None:
+        """Sign the prices of the member's own supplier; one that is not given is the market's.
+
+        Args:
+            prices: `supplier_retail` in cents per kWh with network charges and all taxes,
+                `supplier_feed_in` without VAT, and `supplier_time_of_day` with windows such as
+                `17:00-21:00 mon-fri retail=42`.
+
+        Returns:
+            The first day on which they bind, or None if the market's terms do not let them bind.
+        """
+
+        async def send(server: Server, signer: Signer) -> date | None:
+            record = build_own_prices(await signer.fetch(server, STATE_PATH, MemberState), prices)
+            await _send(server, signer, Kind.OWN_PRICES, SetOwnPrices(signer.market.market), record)
+            # A day may have opened meanwhile, so only the state after the signature can tell.
+            day = (await signer.fetch(server, STATE_PATH, MemberState)).supplier_prices_from
+            return date.fromisoformat(day) if day else None
+
+        return self._call(send)
 
     def fetch_vote(self) -> tuple[str, list[str]]:
         """Fetch the validator that the member backs, or an empty name, and its ballot."""

@@ -128,3 +128,8 @@ class MemberState(msgspec.Struct, frozen=True):
     coverage: dict[int, Coverage] = {}
     """By the start of the slot, the permille of demand that neighbours usually meet and of supply
     that they take. A slot is absent if its sums are withheld or its quotes ignore scarcity."""
+    vat_permille: int | None = None
+    """The VAT on the member's purchases; null on a server without the office's settings."""
+    supplier_prices_from: str | None = None
+    """The day from which the prices of the member's own supplier bind if they are signed now, such
+    as `2026-11-01`; null if the terms do not let them bind."""

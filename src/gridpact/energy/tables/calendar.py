@@ -5,16 +5,14 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta, timezone, tzinfo
+from fractions import Fraction
 from functools import lru_cache
 from itertools import pairwise
 from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
 
-import numpy as np
-
 from gridpact.core.model import Slot, SlotRow, WallClock
 from gridpact.core.model.assets import utc_text
-from gridpact.core.quantize import divide_half_even
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -122,13 +120,15 @@ def _slots(start_s: int, end_s: int, length_s: int) -> tuple[Slot, ...]:
 
 def _last_slot(start_s: int, end_s: int, length_s: int) -> Slot:
     """Return the last slot of a day, which absorbs the remainder of the day's length."""
-    count = max(1, divide_half_even(end_s - start_s, length_s))
+    count = max(1, round(Fraction(end_s - start_s, length_s)))
     last_s = start_s + (count - 1) * length_s
     return Slot(last_s, end_s - last_s)
 
 
 def edges_s(days: Sequence[Sequence[Slot]]) -> IntArray:
     """List the start of each slot of some days and the end of the last one."""
+    import numpy as np  # A meter computer uses this module, and has no numpy.
+
     starts = [slot.start_s for slots in days for slot in slots]
     last = next(slots[-1] for slots in reversed(days) if slots)
     return np.array([*starts, last.end_s], dtype=np.int64)
@@ -136,6 +136,8 @@ def edges_s(days: Sequence[Sequence[Slot]]) -> IntArray:
 
 def wall_clock(days: Sequence[Sequence[Slot]], zone: tzinfo) -> WallClock:
     """Return the local wall-clock start and the length of each slot of the days."""
+    import numpy as np
+
     starts: list[int] = []
     for slots in filter(None, days):
         first, last = _offset_s(slots[0].start_s, zone), _offset_s(slots[-1].end_s, zone)

@@ -19,7 +19,8 @@ from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.rules.standing_instructions import DOCUMENT_BYTES_MAX, StoredInstructions
 from gridpact.operations.agents.battery import HomeBattery
 
-Cents = Annotated[float, Meta(ge=0, le=200)]
+PRICE_CENTS_MAX = 200
+Cents = Annotated[float, Meta(ge=0, le=PRICE_CENTS_MAX)]
 """A price in hundredths of the currency per kWh."""
 ALLOWANCE_CENTS_MAX = 200
 CentsPerKg = Annotated[float, Meta(ge=0, le=ALLOWANCE_CENTS_MAX, description="cents per kg")]

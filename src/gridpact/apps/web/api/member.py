@@ -6,7 +6,7 @@ import re
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from functools import partial
 from pathlib import Path
 from typing import TypeVar
@@ -25,6 +25,11 @@ from gridpact.apps.web.framework.request_context import WebRequest
 from gridpact.apps.web.framework.site import Part, Site
 from gridpact.community.members.battery_plans import forecast_planned_wh
 from gridpact.community.members.battery_reports import find_current_report
+from gridpact.community.members.directory import read_people
+from gridpact.community.office import SETTINGS
+from gridpact.community.settings import get_status_on
+from gridpact.community.settings.reader import read_settings
+from gridpact.community.trading.own_prices import find_binding_terms, find_next_day
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
@@ -190,10 +195,31 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
                 entries[key] = view.store.encoded_value(key) or b""
     key = terms_key(view.genesis.markets[0].market)
     if (history := view.get(key, TermsHistory)) is not None:
-        # Released agents cannot decode an extension, and no agent needs the grid's factor.
+        # Released agents cannot decode an extension. No agent needs it, because each opened slot
+        # has its own tariff, and the own prices that bind are in the member's entry of the day.
         entries[key] = encode(TermsHistory([terms.remove_extension() for terms in history.terms]))
     planned_wh = forecast_planned_wh(folder, Context(view, view.genesis.markets[0], member, now_s))
     coverage = forecast_coverage(view, view.store, now_s)
+    day = find_next_day(view)
+    binding = find_binding_terms(view)
     return MemberState(
-        genesis_to_bytes(view.genesis), now_s, entries, battery, planned_wh, coverage
+        genesis_to_bytes(view.genesis),
+        now_s,
+        entries,
+        battery,
+        planned_wh,
+        coverage,
+        vat_permille=_find_vat_permille(folder, member, day) if day else None,
+        supplier_prices_from=max(binding.first_day, day.isoformat()) if binding and day else None,
     )
+
+
+def _find_vat_permille(folder: Path, member: str, day: date) -> int | None:
+    """Return the VAT on a member's purchases on a day; a partner's server has no settings."""
+    if (folder / SETTINGS).exists():
+        with suppress(InputError):  # A fault in the settings must not stop the member's orders.
+            for person in read_people(folder):
+                if person.id == member:
+                    status = get_status_on(person.member.vat_timeline, day)
+                    return read_settings(folder / SETTINGS).get_vat_permille(day, status)
+    return None

@@ -13,13 +13,18 @@ from types import SimpleNamespace
 
 import httpx
 import pytest
+from msgspec.json import decode
+from msgspec.structs import replace
 from tests.support.node_runs import advance, at, read_value, wait_until
 from tests.support.served_site import serving
 from tests.support.trading_community import day_file, found, run
+from tests.unit.apps.cli.small_run import call
 
 from gridpact import MemberClient
+from gridpact.apps.client.messages import MemberState
 from gridpact.apps.client.server import Server
 from gridpact.apps.client.signer import Signer
+from gridpact.apps.client.supplier_prices import build_own_prices, read_supplier_prices
 from gridpact.apps.meter.health import Health
 from gridpact.apps.meter.orders import StandingLimits
 from gridpact.apps.meter.registers import Limits
@@ -29,9 +34,11 @@ from gridpact.apps.meter.trading import Trader
 from gridpact.apps.sites.folder import open_site
 from gridpact.community.actions.trading.roster import office_agents
 from gridpact.community.office import KEY, MARKET
+from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.model import SlotOrders
 from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.own_prices import OwnPriceRun, OwnPrices, own_prices_key
 from gridpact.node.rpc import rpc_socket_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
@@ -196,6 +203,38 @@ def test_the_meter_trades_once_by_the_instructions_that_its_command_gave(market,
     orders = connect(market, "m3").fetch_account().orders
     expected = [(at(1, hour), 150_000) for hour in range(11, 24)]
     assert [(order.start_s, order.price_micro_per_kwh) for order in orders] == expected
+
+
+def test_a_member_signs_its_suppliers_prices_with_its_own_key(market, tmp_path):
+    settings = tmp_path / "meter.toml"
+    device = tmp_path / "device.toml"
+    run("community", "meter", market.folder, "m1", "--server", market.address, "-o", device)
+    settings.write_text(
+        f'device = "device.toml"\n[source]\ntopic = "t"\n[orders]\nkey = "{market.parent}/m1.key"\n'
+    )
+
+    def instruct(*changes):
+        return call("meter", "instruct", settings, "--json", *(f"--set={c}" for c in changes))
+
+    prices = {"supplier_retail": 31.9, "supplier_time_of_day": "17:00-21:00 retail=41 feed_in=9"}
+    done = instruct(*(f"{key}={value}" for key, value in prices.items()))
+    assert (json.loads(done.out)["supplier_prices"], "2026-11-02" in done.err) == (prices, True)
+    record = read_value(market.folder, own_prices_key("m1", MARKET), OwnPrices)
+    assert record.retail_micro_per_kwh == 319_000
+    state = decode(market.http.post(STATE, json=sign(market, STATE)).content, type=MemberState)
+    taxed = replace(state, vat_permille=200)
+    net = build_own_prices(taxed, prices)
+    assert net.retail_micro_per_kwh == 265_833
+    assert net.build_run(at(2, 17)) == OwnPriceRun(at(2, 17), at(2, 17), 341_666, 90_000)
+    taxed.entries[own_prices_key("m1", MARKET)] = encode(net)
+    assert read_supplier_prices(taxed, "m1") == prices
+    with pytest.raises(InputError):
+        build_own_prices(replace(state, vat_permille=None), prices)
+    for wrong in ("supplier_retail=0.32", "supplier_time_of_day=17:15-21:00 retail=4", "sell=3"):
+        assert instruct("supplier_feed_in=7", wrong).code == 2
+    assert connect(market).fetch_supplier_prices() == prices
+    assert "supplier_prices" not in json.loads(instruct(*(f"{key}=" for key in prices)).out)
+    assert read_value(market.folder, own_prices_key("m1", MARKET), OwnPrices) is None
 
 
 @asynccontextmanager

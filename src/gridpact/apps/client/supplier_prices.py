@@ -1,0 +1,114 @@
+"""The prices of a member's own supplier as the member writes them, and their record on the ledger.
+
+The member gives retail prices with VAT, as on its supplier's bill. The record has them without.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import date
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.community.tariffs.window_notation import (
+    check_fit,
+    format_time_of_day,
+    parse_price_micro,
+    parse_time_of_day,
+)
+from gridpact.core.codec import decode
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.units import MICRO_PER_CENT, PERMILLE, ceil_divide, floor_divide
+from gridpact.ledger.app.genesis_files import genesis_from_bytes
+from gridpact.ledger.rules.own_prices import NO_OWN_PRICES, OwnPrices, own_prices_key
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.operations.agents.instructions import PRICE_CENTS_MAX
+
+if TYPE_CHECKING:
+    from gridpact.apps.client.messages import MemberState
+
+RETAIL, FEED_IN, TIME_OF_DAY = KEYS = "supplier_retail", "supplier_feed_in", "supplier_time_of_day"
+_SHOWN_MICRO = 10
+"""Step in which a retail price is shown. It hides the rounding when VAT is removed."""
+
+
+def read_supplier_prices(state: MemberState, member: str) -> dict[str, float | str]:
+    """Return the prices that a member has signed; empty if the server does not know its VAT."""
+    market = genesis_from_bytes(state.genesis).markets[0].market
+    encoded = state.entries.get(own_prices_key(member, market))
+    if encoded is None or state.vat_permille is None:
+        return {}
+    gross_permille = PERMILLE + state.vat_permille
+    record = _convert_retail(
+        decode(OwnPrices, encoded),
+        lambda net: ceil_divide(net * gross_permille, PERMILLE * _SHOWN_MICRO) * _SHOWN_MICRO,
+    )
+    prices = {RETAIL: record.retail_micro_per_kwh, FEED_IN: record.feed_in_micro_per_kwh}
+    given: dict[str, float | str] = {
+        key: price / MICRO_PER_CENT for key, price in prices.items() if price is not None
+    }
+    if record.time_of_day is not None:
+        given[TIME_OF_DAY] = format_time_of_day(record.time_of_day)
+    return given
+
+
+def build_own_prices(state: MemberState, given: Mapping[str, float | str]) -> OwnPrices:
+    """Return the record of a member's prices.
+
+    Raises:
+        InputError: a key or value is wrong, or the server does not know the member's VAT.
+    """
+    market = genesis_from_bytes(state.genesis).markets[0]
+    if state.vat_permille is None:
+        text = "does not tell your VAT rate; use the office's own server, or ask for its upgrade"
+        raise InputError([Problem("the server", text)])
+    terms = decode(TermsHistory, state.entries[terms_key(market.market)]).terms[-1]
+    record, problems = NO_OWN_PRICES, []
+    for key, value in given.items():
+        try:
+            if key == RETAIL:
+                record = replace(record, retail_micro_per_kwh=_parse_retail(str(value)))
+            elif key == FEED_IN:
+                price = parse_price_micro(str(value), PRICE_CENTS_MAX)
+                record = replace(record, feed_in_micro_per_kwh=price)
+            elif key == TIME_OF_DAY:
+                first_day = date.fromisoformat(terms.first_day)
+                time_of_day = parse_time_of_day(
+                    str(value), terms.time_zone, first_day, PRICE_CENTS_MAX, ("retail", "feed_in")
+                )
+                check_fit(time_of_day, market.slot_length_s)
+                record = replace(record, time_of_day=time_of_day)
+            else:
+                text = f"is not a supplier's price{closest(key, KEYS)}; allowed: {', '.join(KEYS)}"
+                problems.append(Problem(key, text))
+        except ValueError as error:
+            problems.append(Problem(key, f"{value!r}: {error}"))
+    if problems:
+        raise InputError(problems)
+    gross_permille = PERMILLE + state.vat_permille
+    # Rounding down keeps the price with the community's VAT at or below the supplier's.
+    return _convert_retail(record, lambda gross: floor_divide(gross * PERMILLE, gross_permille))
+
+
+def _parse_retail(text: str) -> int:
+    price = parse_price_micro(text, PRICE_CENTS_MAX)
+    if price < MICRO_PER_CENT:  # Such as 0.32 for 32 cents, which would end all purchases.
+        raise ValueError("is less than one cent per kWh; give cents, such as 32")
+    return price
+
+
+def _convert_retail(record: OwnPrices, convert: Callable[[int], int]) -> OwnPrices:
+    """Return a record with each of its retail prices converted."""
+
+    def apply(price: int | None) -> int | None:
+        return None if price is None else convert(price)
+
+    if (time_of_day := record.time_of_day) is not None:
+        windows = tuple(
+            replace(window, retail_micro_per_kwh=apply(window.retail_micro_per_kwh))
+            for window in time_of_day.windows
+        )
+        time_of_day = replace(time_of_day, windows=windows)
+    retail = apply(record.retail_micro_per_kwh)
+    return replace(record, retail_micro_per_kwh=retail, time_of_day=time_of_day)
