@@ -27,7 +27,6 @@ from gridpact.community.tariffs.prices import Comparison
 from gridpact.community.trading.own_price_checks import check_self_signed_prices
 from gridpact.community.trading.own_prices import build_record
 from gridpact.community.views.members.export import export_member
-from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.governance.types import Vote
 from gridpact.ledger.rules.own_prices import (
     OwnPriceDay,
@@ -94,14 +93,23 @@ def test_agents_sign_after_a_crash_and_follow_the_vat(folder):
     assert list_bound_retail(folder, 1, 2) == [250_000, 208_333]
 
 
-def test_a_script_without_the_passphrase_stores_prices_for_the_agents_to_sign(folder):
-    locked = InputError([Problem("key", "needs its passphrase")])
-    with patch("gridpact.apps.cli.office.runner.open_key", side_effect=locked):
-        printed = enter(folder, "m1", "--retail", 18)
+def test_a_script_without_the_passphrase_stores_prices_for_the_agents_to_sign(tmp_path):
+    folder, file, table = tmp_path / "c", tmp_path / "passphrase", tmp_path / "members.csv"
+    file.touch(0o600)
+    file.write_text("correct horse battery staple")
+    table.write_text(TABLE, "utf-8")
+    unlocked = ("--passphrase-file", file)
+    market = ("--market", "auction", "--start", day(1), "--rehearsal", "stepped")
+    run("community", "init", folder, "--name", "S", "--slot-minutes", 60, *market, *unlocked)
+    run("community", "members", folder, table, *unlocked)
+    printed = enter(folder, "m1", "--retail", 18)
     assert (printed["retail_micro_per_kwh"], printed["binds_from"]) == (180_000, None)
     assert [item["code"] for item in printed["findings"]] == ["supplier_prices_unsigned"]
-    run("community", "advance", folder, day(1))
+    run("community", "advance", folder, day(1), *unlocked)
     assert list_bound_retail(folder, 1) == [180_000]
+    file.write_text("another passphrase")
+    assert call("community", "supplier", folder, "m1", "--retail", 19, *unlocked).code == 2
+    assert read_supplier_history(folder)["m1"].on(day(2)) == SupplierPrices(180_000)
 
 
 def test_the_office_signs_beside_the_node_but_only_with_keys_that_it_may_use(folder):

@@ -90,7 +90,6 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         person, prices = preview
         if find_binding_day(office, person):
             office.read()  # A day may have opened while somebody typed the passphrase.
-            office.require_node()
         # The database comes first, because after a crash the agents sign what it has.
         _store_prices(office, person, prices, session.today)
         if find_binding_terms(office.view) is None:
@@ -112,10 +111,9 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             text = Message("The member's key is suspended, or not on the ledger yet.")
             return _describe_unsigned([Problem(person.id, text)])
         try:
-            key = session.key
-        except InputError as error:
+            sign_records(office, session.key)
+        except InputError as error:  # The key is locked, or the node is down.
             return _describe_unsigned(error.problems)
-        sign_records(office, key)
         day = find_binding_day(office, person)
         return ActionOutcome(day, Message("The prices hold for all trades from {day} on.", day=day))
 
@@ -123,7 +121,7 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
 def _describe_unsigned(problems: Iterable[Problem]) -> ActionOutcome[date | None]:
     text = Message(
         "The prices are saved, but hold for trades only after the office has signed them, which "
-        "it does as soon as it can use the member's key."
+        "it does as soon as it can."
     )
     findings = list_findings("supplier_prices_unsigned", Level.WARNING, problems)
     return ActionOutcome(None, text, findings)

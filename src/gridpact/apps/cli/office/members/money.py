@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import sys
 from datetime import date, datetime
-from typing import Annotated
+from functools import partial
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -15,6 +16,11 @@ from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import get_price_unit
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.node.signer.keyfile import SigningKey
 
 Member = Annotated[str, typer.Argument(help="Name, member number or id.")]
 _DAY = ["%Y-%m-%d"]
@@ -103,7 +109,10 @@ def supplier(
     if clear or given:
         texts = format_supplier_prices(stored) | given
         action = SetSupplierPrices.from_texts(person.id, **texts)
-        if (passphrase_file or sys.stdin.isatty()) and find_binding_day(runner.office, person):
+        if not (passphrase_file or sys.stdin.isatty()):
+            # Released scripts give no passphrase, and must not wait at a prompt.
+            runner.session.unlock = partial(_unlock_without_prompt, folder)
+        elif find_binding_day(runner.office, person):
             _ = runner.session.key  # A wrong passphrase must change nothing.
         outcome = runner.run(action)
     prices = read_supplier_prices(folder)[person.id]
@@ -118,3 +127,12 @@ def supplier(
         typer.echo(f"{key.replace('_', '-')}: {shown}")
     if outcome:
         typer.echo(str(outcome.summary))
+
+
+def _unlock_without_prompt(folder: Path) -> SigningKey:
+    from gridpact.community.actions.backups.office_key import check_key
+    from gridpact.community.office import KEY
+    from gridpact.node.signer.keyfile import unlock_with
+
+    check_key(folder)
+    return unlock_with(folder / KEY)
