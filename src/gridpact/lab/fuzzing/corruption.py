@@ -80,7 +80,7 @@ def mutate_bytes(data: bytes, other: bytes, rng: Random) -> bytes:
         match rng.randrange(5):
             case 0:
                 for _ in range(rng.randint(1, 8)):
-                    bit = rng.randrange(8 * len(data) or 1)
+                    bit = rng.randrange(8 * len(changed) or 1)
                     if changed:
                         changed[bit >> 3] ^= 1 << (bit & 7)
             case 1:
