@@ -13,10 +13,13 @@ from gridpact.community.database.supplier_prices import read_supplier_prices
 from gridpact.community.tariffs.own_windows import format_own_windows, parse_own_windows
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.trading.own_prices import find_binding_day
+from gridpact.community.views.contracts.savings import add_vat
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
+    from datetime import date
+
     from litestar import Response
 
     from gridpact.community.member_types import Person
@@ -36,6 +39,20 @@ def build_supplier_form(context: RequestContext, person: Person) -> Form:
         form.values[f"{name}_windows"] = format_own_windows(windows)
     symbol = context.translator.decimal_symbol
     return Form({name: text.replace(".", symbol) for name, text in form.values.items()})
+
+
+def list_common_prices(context: RequestContext, day: date) -> dict[str, list[int]]:
+    """Return the prices for which an empty field stands: the standing one, and any windows'."""
+    office = context.community.read().office
+    if office.settings.has_own_prices(day):
+        common = office.settings.get_comparison(day)
+        return {"retail": [common.retail], "feed_in": [common.feed_in]}
+    vat_permille = office.settings.get_vat_permille(day)
+    tariffs = office.terms.on(day.isoformat()).list_tariffs()
+    return {
+        "retail": [add_vat(tariff.retail_micro_per_kwh, vat_permille) for tariff in tariffs],
+        "feed_in": [tariff.feed_in_micro_per_kwh for tariff in tariffs],
+    }
 
 
 def save_supplier_form(request: WebRequest, person: Person, form: Form) -> Message | None:
@@ -72,7 +89,6 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
         form = build_supplier_form(context, person)
     elif confirmation := save_supplier_form(request, person, form):
         return redirect(request, back, confirmation)
-    office = context.community.read().office
     return render(
         request,
         "member/supplier.html",
@@ -81,6 +97,6 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
         person=person,
         action=request.url.path,
         back=back,
-        binding_day=find_binding_day(office, person),
-        common=office.settings.get_comparison(context.today),
+        binding_day=find_binding_day(context.community.read().office, person),
+        common=list_common_prices(context, context.today),
     )

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 import shutil
-from datetime import date
+from datetime import date, datetime
 
 import lxml.html
 import pytest
+from tests.support.community_folder import ADA, BEN, SUN, SUNNY
+from tests.support.exchange_report import ALLOCATED, GIVEN, SURPLUS, TAKEN, write_report
 from tests.support.trading_community import run
-from tests.support.trading_invoices import catch_up, report, start, trade
+from tests.support.trading_invoices import MILL, catch_up, report, start, trade
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 
 from gridpact.apps.web.member import agent
@@ -76,10 +78,10 @@ def test_the_price_is_the_main_control_and_keeps_its_windows(own):
     with browse(own) as client:
         page = client.get(PATH)
         assert read_prices(page) == {"retail": [""], "retail_windows": [""]}
-        assert "38.4\N{EN DASH}48.0" in read_text(page, "supplier")
+        assert "38.40\N{EN DASH}48.00" in read_text(page, "supplier")
         assert lxml.html.fromstring(page.text).xpath("//details[not(@open)]//form[@id='limits']")
         assert not read_text(page, "holds-since") + read_text(page, "exceptions")
-        page = client.post(PATH, data={"retail": "28,5", "retail_windows": "22:00-06:00 19"})
+        page = client.post(PATH, data={"retail": "28,5", "retail_windows": "22:00-06:00\xa019"})
         assert "29 November" in read_text(page, "holds-since")
         fields = read_prices(page)
         assert fields == {"retail": ["28.5"], "retail_windows": ["22:00-06:00 19"]}
@@ -163,6 +165,29 @@ def test_an_exception_is_named_only_where_it_applies(own):
     path.write_text(text, "utf-8")
     with browse(own) as client:
         assert "fees" in read_text(client.get(PATH), "exceptions")
+
+
+def test_an_allocated_day_is_an_exception_and_keeps_nobody_out(settled, tmp_path):
+    folder = shutil.copytree(settled, tmp_path / "c")
+    sunny = [float(hour in SUNNY) for hour in range(24)]
+    nothing = [0.0] * 24
+    columns = {
+        (ADA, "", TAKEN): [1.0] * 24,
+        (ADA, "", ALLOCATED): nothing,
+        (BEN, "", TAKEN): [1.0] * 24,
+        (BEN, "", ALLOCATED): sunny,
+        (SUN, "", GIVEN): [1.5 * hour for hour in sunny],
+        (SUN, "", SURPLUS): [0.5 * hour for hour in sunny],
+        (MILL, "", GIVEN): [0.5 * hour for hour in sunny],
+        (MILL, "", SURPLUS): [0.5 * hour for hour in sunny],
+    }
+    midnight = datetime.fromisoformat("2026-11-29")
+    run("community", "import", folder, write_report(tmp_path / "a.xlsx", columns, midnight, 60))
+    with browse(folder) as client:
+        page = client.get(PATH)
+    assert "grid operator" in read_text(page, "exceptions")
+    assert read_text(page, "supplier-effect")
+    assert not read_figures(page)
 
 
 def test_a_market_without_the_term_keeps_the_limits_as_its_main_control(tmp_path):

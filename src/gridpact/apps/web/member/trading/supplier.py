@@ -8,7 +8,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
 from gridpact.apps.web.member.access import require_person
-from gridpact.apps.web.member.supplier_form import build_supplier_form
+from gridpact.apps.web.member.supplier_form import build_supplier_form, list_common_prices
 from gridpact.apps.web.member.trading.supplier_effect import read_effect
 from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
 from gridpact.community.office import MARKET
@@ -19,7 +19,6 @@ from gridpact.community.trading.own_prices import (
     find_next_day,
     is_signed,
 )
-from gridpact.community.views.contracts.savings import add_vat
 from gridpact.community.views.members.prices import list_member_prices
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
@@ -78,14 +77,12 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
     if effect.is_allocated:
         text = Message("On days that the grid operator allocates, you share energy at any price.")
         exceptions.append(text)
-    vat_permille = snapshot.money.get_purchase_rate(person.id, next_day)
-    tariffs = terms.list_tariffs()
+    common = None
+    with suppress(InputError):  # A missing tax rate must not take the whole page away.
+        common = list_common_prices(context, next_day)
     return {
         "supplier_form": build_supplier_form(context, person),
-        "supplier_defaults": {
-            "retail": [add_vat(tariff.retail_micro_per_kwh, vat_permille) for tariff in tariffs],
-            "feed_in": [tariff.feed_in_micro_per_kwh for tariff in tariffs],
-        },
+        "common": common,
         "has_prices": has_prices,
         "is_unsigned": is_unsigned,
         "holds_since": since,
