@@ -122,11 +122,10 @@ from gridpact.core.model.scenario import (
     Reporting,
     Scenario,
     Settlement,
-    Tariff,
-    TariffWindow,
     TieRule,
 )
 from gridpact.core.model.slots import Slot, SlotRow
+from gridpact.core.model.tariffs import Tariff, TariffWindow
 from gridpact.core.model.verdicts import (
     FIRST_RULE_VERDICT,
     Verdict,

@@ -13,8 +13,8 @@ from gridpact.core.model.scenario import (
     MeteringPolicy,
     NetworkPolicy,
     Scenario,
-    Tariff,
 )
+from gridpact.core.model.tariffs import Tariff
 from gridpact.core.registry import BUILT_IN_ORDER_BOOKS, MARKETS
 
 if TYPE_CHECKING:

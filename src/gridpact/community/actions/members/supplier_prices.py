@@ -107,14 +107,14 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
                 command="gridpact meter instruct FILE --set supplier_retail=CENTS",
             )
             return ActionOutcome(None, text)
-        if find_binding_day(office, person) is None:
+        if (day := find_binding_day(office, person)) is None:
             text = Message("The member's key is suspended, or not on the ledger yet.")
             return _describe_unsigned([Problem(person.id, text)])
         try:
             sign_records(office, session.key)
         except InputError as error:  # The key is locked, or the node is down.
             return _describe_unsigned(error.problems)
-        day = find_binding_day(office, person)
+        day = find_binding_day(office, person) or day  # A day may have opened meanwhile.
         return ActionOutcome(day, Message("The prices hold for all trades from {day} on.", day=day))
 
 

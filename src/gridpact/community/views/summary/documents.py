@@ -142,10 +142,17 @@ class Comparer(NamedTuple):
 
 
 def _convert_part(part: ComparedPart, *, is_sale: bool) -> Supply:
-    amounts = part.energy_wh, Fraction(part.net_nano, NANO_PER_CENT), part.rate_permille
-    prices = Comparison(*part.prices_micro_per_kwh)
-    span = part.first_day, part.last_day
-    return Supply(*span, is_sale, *amounts, prices, is_by_slot=True, is_own=part.is_own)
+    return Supply(
+        first_day=part.first_day,
+        last_day=part.last_day,
+        is_sale=is_sale,
+        energy_wh=part.energy_wh,
+        net_cents=Fraction(part.net_nano, NANO_PER_CENT),
+        rate_permille=part.rate_permille,
+        prices=Comparison(*part.prices_micro_per_kwh),
+        is_by_slot=True,
+        is_own=part.is_own,
+    )
 
 
 def explain_saving(document: Document, saving: Saving) -> list[tuple[Message, int]]:

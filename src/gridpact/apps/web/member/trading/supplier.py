@@ -117,7 +117,8 @@ def _list_exceptions(
     if text := _MARKET_EXCEPTIONS.get(snapshot.office.market.mechanism):
         yield text
     buys_certificates = instructions.certificate_premium or instructions.buy_certificates_below
-    if buys_certificates or getattr(instructions, "green", ()):
+    green_demand = getattr(instructions, "green", ())  # Only a microgrid's member has one.
+    if buys_certificates or green_demand:
         yield Message("The premiums that you offer for green energy come on top.")
     if any(line.item.per != "kwh" for line in list_member_prices(snapshot, person, context.today)):
         yield Message("The community's fees come on top.")

@@ -50,7 +50,7 @@ def _build_prefix(number: int) -> str:
 
 def show_windows(windows: Sequence[Window], translator: Translator) -> dict[str, str]:
     """Return the texts with which the groups start. A new window has all days."""
-    values = {}
+    values: dict[str, str] = {}
     for number, window in enumerate(windows, 1):
         own = {
             key: cents_text(price).replace(".", translator.decimal_symbol)
