@@ -5,12 +5,13 @@ The member gives retail prices with VAT, as on its supplier's bill. The record h
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from datetime import date
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from gridpact.community.tariffs.own_vat import convert_retail, remove_vat, restore_vat
 from gridpact.community.tariffs.window_notation import (
     check_fit,
     format_time_of_day,
@@ -19,7 +20,7 @@ from gridpact.community.tariffs.window_notation import (
 )
 from gridpact.core.codec import decode
 from gridpact.core.errors import InputError, Problem, closest
-from gridpact.core.units import MICRO_PER_CENT, PERMILLE, ceil_divide, floor_divide
+from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.app.genesis_files import genesis_from_bytes
 from gridpact.ledger.rules.own_prices import NO_OWN_PRICES, OwnPrices, own_prices_key
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
@@ -29,8 +30,6 @@ if TYPE_CHECKING:
     from gridpact.apps.client.messages import MemberState
 
 RETAIL, FEED_IN, TIME_OF_DAY = KEYS = "supplier_retail", "supplier_feed_in", "supplier_time_of_day"
-_SHOWN_MICRO = 10
-"""Step in which a retail price is shown. It hides the rounding when VAT is removed."""
 
 
 def read_supplier_prices(state: MemberState, member: str) -> dict[str, float | str]:
@@ -39,11 +38,7 @@ def read_supplier_prices(state: MemberState, member: str) -> dict[str, float | s
     encoded = state.entries.get(own_prices_key(member, market))
     if encoded is None or state.vat_permille is None:
         return {}
-    gross_permille = PERMILLE + state.vat_permille
-    record = _convert_retail(
-        decode(OwnPrices, encoded),
-        lambda net: ceil_divide(net * gross_permille, PERMILLE * _SHOWN_MICRO) * _SHOWN_MICRO,
-    )
+    record = convert_retail(decode(OwnPrices, encoded), restore_vat, state.vat_permille)
     prices = {RETAIL: record.retail_micro_per_kwh, FEED_IN: record.feed_in_micro_per_kwh}
     given: dict[str, float | str] = {
         key: price / MICRO_PER_CENT for key, price in prices.items() if price is not None
@@ -86,9 +81,7 @@ def build_own_prices(state: MemberState, given: Mapping[str, float | str]) -> Ow
             problems.append(Problem(key, f"{value!r}: {error}"))
     if problems:
         raise InputError(problems)
-    gross_permille = PERMILLE + state.vat_permille
-    # Rounding down keeps the price with the community's VAT at or below the supplier's.
-    return _convert_retail(record, lambda gross: floor_divide(gross * PERMILLE, gross_permille))
+    return convert_retail(record, remove_vat, state.vat_permille)
 
 
 def _parse_retail(text: str) -> int:
@@ -96,19 +89,3 @@ def _parse_retail(text: str) -> int:
     if price < MICRO_PER_CENT:  # Such as 0.32 for 32 cents, which would end all purchases.
         raise ValueError("is less than one cent per kWh; give cents, such as 32")
     return price
-
-
-def _convert_retail(record: OwnPrices, convert: Callable[[int], int]) -> OwnPrices:
-    """Return a record with each of its retail prices converted."""
-
-    def apply(price: int | None) -> int | None:
-        return None if price is None else convert(price)
-
-    if (time_of_day := record.time_of_day) is not None:
-        windows = tuple(
-            replace(window, retail_micro_per_kwh=apply(window.retail_micro_per_kwh))
-            for window in time_of_day.windows
-        )
-        time_of_day = replace(time_of_day, windows=windows)
-    retail = apply(record.retail_micro_per_kwh)
-    return replace(record, retail_micro_per_kwh=retail, time_of_day=time_of_day)

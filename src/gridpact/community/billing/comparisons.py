@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh, get_purpose
 from gridpact.community.billing.drafts import ComparedEnergy
 from gridpact.community.settings import get_status_on
+from gridpact.community.tariffs.own_vat import restore_vat
 from gridpact.core.model import LineKind
-from gridpact.core.units import PERMILLE, ceil_divide, floor_divide
+from gridpact.core.units import PERMILLE, floor_divide
 from gridpact.ledger.billing.line_details import parse_supplier_price
 
 if TYPE_CHECKING:
@@ -21,9 +22,6 @@ if TYPE_CHECKING:
     from gridpact.community.tariffs.prices import Comparison
     from gridpact.core.model import BillLine
     from gridpact.ledger.billing.line_details import SupplierPrice
-
-_OWN_STEP_MICRO = 10
-"""The ledger has an own price without VAT. Rounding up to this step restores what was entered."""
 
 
 def get_line_comparison(
@@ -38,12 +36,12 @@ def get_line_comparison(
     if line.kind == LineKind.SALE:
         return common._replace(feed_in=price)
     if source == "own":
-        permille = PERMILLE + settings.get_vat_permille(day, get_status_on(member_vat, day))
-        retail = _OWN_STEP_MICRO * ceil_divide(price * permille, PERMILLE * _OWN_STEP_MICRO)
+        vat_permille = settings.get_vat_permille(day, get_status_on(member_vat, day))
+        retail = restore_vat(price, vat_permille)
     else:
-        permille = PERMILLE + settings.get_vat_permille(day)
-        retail = floor_divide(price * permille, PERMILLE)
-    network_fee = floor_divide(network_fee * permille, PERMILLE)
+        vat_permille = settings.get_vat_permille(day)
+        retail = floor_divide(price * (PERMILLE + vat_permille), PERMILLE)
+    network_fee = floor_divide(network_fee * (PERMILLE + vat_permille), PERMILLE)
     return common._replace(retail=retail, network_fee=network_fee)
 
 

@@ -15,14 +15,18 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET
 from gridpact.community.trading.own_prices import (
     build_record,
-    do_prices_bind,
     find_binding_terms,
     format_supplier_prices,
 )
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
-from gridpact.ledger.rules.own_prices import OwnPriceDay, own_price_day_key, own_prices_key
+from gridpact.ledger.rules.own_prices import (
+    OwnPriceDay,
+    do_prices_bind,
+    own_price_day_key,
+    own_prices_key,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

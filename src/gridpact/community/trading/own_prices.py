@@ -10,23 +10,22 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
 from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.database.versions import read_version
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, send_with_shared_keys
 from gridpact.community.settings import get_status_on, read_settings
+from gridpact.community.tariffs.own_vat import convert_retail, remove_vat
 from gridpact.community.tariffs.own_windows import format_own_windows, merge_windows
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.trading.agents import may_sign_for, open_author
 from gridpact.core.errors import InputError
-from gridpact.core.units import PERMILLE, floor_divide
 from gridpact.ledger.governance.types import ProposalStatus, list_proposals
 from gridpact.ledger.rules.own_prices import (
     NO_OWN_PRICES,
     OwnPrices,
     SetOwnPrices,
+    do_prices_bind,
     find_first_unopened_day,
     own_prices_key,
 )
@@ -58,11 +57,6 @@ def format_supplier_prices(prices: SupplierPrices) -> dict[str, str]:
         parts = ("" if price is None else cents_text(price), format_own_windows(windows))
         texts[key] = "; ".join(filter(None, parts))
     return texts
-
-
-def do_prices_bind(terms: MarketTerms) -> bool:
-    """Return whether own prices bind under some terms, which needs members to have a supplier."""
-    return terms.binds_own_prices and bool(terms.own_supplier)
 
 
 def find_next_day(view: LedgerView) -> date | None:
@@ -107,24 +101,14 @@ def build_record(
         InputError: the tax profile has no rate on that day.
         ValueError: the prices have windows, and the clocks follow no yearly rule.
     """
-    status = get_status_on(person.member.vat_timeline, day)
-    gross_permille = PERMILLE + settings.get_vat_permille(day, status)
-
-    # Only retail prices include VAT. A seller gets its own VAT on top, whoever buys.
-    def remove_vat(price: int | None) -> int | None:
-        # Rounding down keeps the price with the community's VAT at or below the supplier's.
-        return price and floor_divide(price * PERMILLE, gross_permille)
-
-    windows = tuple(
-        replace(window, retail_micro_per_kwh=remove_vat(window.retail_micro_per_kwh))
-        for window in merge_windows(prices.retail_windows, prices.feed_in_windows)
-    )
+    windows = merge_windows(prices.retail_windows, prices.feed_in_windows)
     time_of_day = None
     if windows:
         clock = build_clock(terms.time_zone, date.fromisoformat(terms.first_day))
         time_of_day = TimeOfDay(clock, windows)
-    retail = remove_vat(prices.retail_micro_per_kwh)
-    return OwnPrices(retail, prices.feed_in_micro_per_kwh, time_of_day, ())
+    entered = OwnPrices(prices.retail_micro_per_kwh, prices.feed_in_micro_per_kwh, time_of_day, ())
+    status = get_status_on(person.member.vat_timeline, day)
+    return convert_retail(entered, remove_vat, settings.get_vat_permille(day, status))
 
 
 def build_records(

@@ -22,7 +22,13 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import Leaf, of_slot, slot_key
 from gridpact.ledger.rules.schedule import find_next_day
-from gridpact.ledger.rules.terms import StateReader, get_terms, is_real_market, only_shares
+from gridpact.ledger.rules.terms import (
+    MarketTerms,
+    StateReader,
+    get_terms,
+    is_real_market,
+    only_shares,
+)
 from gridpact.ledger.rules.time_of_day import TimeOfDay
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 
@@ -202,5 +208,10 @@ def _append_run(runs: list[OwnPriceRun], new: OwnPriceRun, market: Market) -> No
 def _do_bind(state: StateReader, market: str, start_s: int) -> bool:
     """Return whether own prices bind in a slot. In a simulated market, they always do."""
     terms = get_terms(state, market, start_s)
+    return terms is None or do_prices_bind(terms)
+
+
+def do_prices_bind(terms: MarketTerms) -> bool:
+    """Return whether own prices bind under some terms."""
     # If the community supplies the grid energy, a member that stays out pays the market's prices.
-    return terms is None or (terms.binds_own_prices and bool(terms.own_supplier))
+    return terms.binds_own_prices and bool(terms.own_supplier)

@@ -23,7 +23,6 @@ from gridpact.community.tariffs.prices import cents_text, micro_per_kwh
 from gridpact.community.tariffs.window_notation import check_fit, get_window_prices
 from gridpact.community.trading.own_prices import (
     build_record,
-    do_prices_bind,
     find_binding_day,
     find_binding_terms,
     find_next_day,
@@ -33,6 +32,7 @@ from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT
+from gridpact.ledger.rules.own_prices import do_prices_bind
 from gridpact.ledger.rules.time_of_day import WINDOWS_MAX
 
 if TYPE_CHECKING:

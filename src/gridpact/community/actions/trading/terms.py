@@ -14,7 +14,7 @@ from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary
 from gridpact.community.office import Task
 from gridpact.community.trading.own_price_checks import list_binding_prices
-from gridpact.community.trading.own_prices import do_prices_bind, sign_records
+from gridpact.community.trading.own_prices import sign_records
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.terms import check_new_terms, format_terms, warn_of_low_prices
 from gridpact.community.trading.terms_update import revise_terms
@@ -22,6 +22,7 @@ from gridpact.community.views.questions import apply_answers
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.rules.own_prices import do_prices_bind
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.rules.terms_changes import SetTerms

@@ -14,7 +14,6 @@ from gridpact.community.database.supplier_prices import SupplierPrices, read_sup
 from gridpact.community.office import MARKET
 from gridpact.community.trading.own_prices import (
     build_record,
-    do_prices_bind,
     find_binding_terms,
     find_next_day,
     is_signed,
@@ -22,7 +21,7 @@ from gridpact.community.trading.own_prices import (
 from gridpact.community.views.members.prices import list_member_prices
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-from gridpact.ledger.rules.own_prices import OwnPrices, own_prices_key
+from gridpact.ledger.rules.own_prices import OwnPrices, do_prices_bind, own_prices_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
