@@ -5,6 +5,7 @@ from tests.support import carbon_harness
 from tests.support.ledger_harness import AUDITOR, DAY, LENGTH_S, MARKET, OPERATOR, SLOT
 from tests.support.lifecycle_cases import pass_barrier
 
+from gridpact.ledger.carbon.corrections import CorrectedCarbon
 from gridpact.ledger.carbon.days import CarbonDay
 from gridpact.ledger.carbon.fuels import SetFuel
 from gridpact.ledger.carbon.intensities import Intensities, SetIntensities
@@ -21,6 +22,7 @@ FUEL_VALUES = (
     FuelHistory([GAS, Fuel("2024-01-01", "", 0)]),
     SERIES,
     CarbonDay(250_000, 490_000, "am-anger", 2, 1, [(SLOT, 370_000)]),
+    CorrectedCarbon(4_000, 680_000_000, 3_000, 600_000_000, 1_000, 300_000_000),
 )
 
 
