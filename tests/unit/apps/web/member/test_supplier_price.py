@@ -108,7 +108,8 @@ def test_the_page_says_what_the_price_changed(settled):
     with browse(settled) as client:
         # Ada has half of Sun's 1.5 kWh from 8:00 to 14:00. At night, no neighbour has energy.
         page = client.get(PATH)
-        bought_kwh, highest, declined_kwh = read_figures(page)
+        bought_kwh, highest, declined_kwh, declined_price = read_figures(page)
+        assert declined_price == pytest.approx(34.8, abs=0.1)
         assert (bought_kwh, declined_kwh) == (4.5, 2)
         assert 26 < highest <= 30
         assert "29 November" in read_text(page, "holds-since")
@@ -117,7 +118,8 @@ def test_the_page_says_what_the_price_changed(settled):
         assert bought_kwh == 6.5
         assert highest == pytest.approx(34.8, abs=0.1)  # with the network fee of the window
         switch_member(client, "m4")
-        sold_kwh, lowest, declined_kwh = read_figures(client.get(PATH))
+        sold_kwh, lowest, declined_kwh, declined_price = read_figures(client.get(PATH))
+        assert 17 < declined_price < 18
         assert declined_kwh == 3
         assert sold_kwh > 0
         assert lowest >= 18

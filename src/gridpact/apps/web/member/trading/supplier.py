@@ -85,6 +85,7 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
         "has_prices": has_prices,
         "is_unsigned": is_unsigned,
         "holds_since": since,
+        "next_day": next_day,
         "effect": effect,
         "exceptions": exceptions,
     }

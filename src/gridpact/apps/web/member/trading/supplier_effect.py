@@ -20,6 +20,8 @@ from gridpact.operations.view import LedgerView
 
 DAYS_MAX = 7
 """Number of latest days that are read, which bounds the cost of the page."""
+_WorseSlots = dict[tuple[int, Side], int]
+"""The remainder's price by the start and side of the slots in which the supplier beat it."""
 
 
 class SideEffect(NamedTuple):
@@ -31,6 +33,8 @@ class SideEffect(NamedTuple):
     """The worst slot's price with all charges; None without such energy."""
     declined_wh: int
     """Energy from or to the supplier in slots in which neighbours were there, at a worse price."""
+    declined_micro_per_kwh: int | None
+    """The neighbours' mean price in these slots, with all charges; None without such energy."""
 
 
 class Effect(NamedTuple):
@@ -61,7 +65,7 @@ def read_effect(context: RequestContext, since: date) -> Effect:
         worse = {day: _find_worse_slots(view, member, day) for day in latest if day >= since}
     days = {day: slots for day, slots in worse.items() if slots is not None}
     for day in allocated & days.keys():
-        days[day] = set()  # Nobody stays out of an allocation.
+        days[day] = {}  # Nobody stays out of an allocation.
     sides = {side: _sum_side(context, days, side) for side in Side}
     return Effect(list(days), sides, bool(allocated))
 
@@ -71,45 +75,47 @@ def _is_allocated(view: LedgerView, member: str, day: date) -> bool:
     return energy is not None and any(p.allocated_wh or p.sold_wh for p in energy.points)
 
 
-def _find_worse_slots(view: LedgerView, member: str, day: date) -> set[tuple[int, Side]] | None:
-    """Return the slots and sides in which the supplier beat the remainder's price.
-
-    The result is None unless the day has settled slots and own prices.
-    """
+def _find_worse_slots(view: LedgerView, member: str, day: date) -> _WorseSlots | None:
+    """Return a day's worse slots; None unless it has settled slots and own prices."""
     own = view.get(own_price_day_key(member, MARKET, str(day)), OwnPriceDay)
     prices = view.get(day_prices_key(MARKET, str(day)), DayPrices)
     if own is None or prices is None:
         return None
-    worse = set()
+    worse = {}
     for settled in prices.slots:
         slot = view.get(slot_key(MARKET, settled.start_s), SlotState)
         if slot is None or (price := settled.price_micro_per_kwh) is None:
             continue
         lowest, highest = price_limits(prices.payer, own.apply(slot.tariff, settled.start_s))
         if price > highest:
-            worse.add((settled.start_s, Side.BID))
+            worse[settled.start_s, Side.BID] = price
         if price < lowest:
-            worse.add((settled.start_s, Side.OFFER))
+            worse[settled.start_s, Side.OFFER] = price
     return worse
 
 
-def _sum_side(
-    context: RequestContext, days: dict[date, set[tuple[int, Side]]], side: Side
-) -> SideEffect:
-    worse = set[tuple[int, Side]]().union(*days.values())
+def _sum_side(context: RequestContext, days: dict[date, _WorseSlots], side: Side) -> SideEffect:
+    worse = {key: price for slots in days.values() for key, price in slots.items()}
     net_prices = {}
-    local_wh = declined_wh = 0
+    declined = {}
+    local_wh = 0
     for start_s, flow, has_counterparty in _list_flows(context, list(days), side):
         local_wh += flow.local_wh
         if flow.local_wh:
             net_prices[start_s] = flow.local_nano // flow.local_wh
         # A correction can move the price, so a member that has a share has not stayed out.
         if has_counterparty and (start_s, side) in worse and flow.local_wh == flow.traded_wh:
-            declined_wh += flow.metered_wh - flow.local_wh
-    charges = read_slot_charges(context, net_prices, side)
+            declined[start_s] = flow.metered_wh - flow.local_wh
+    charges = read_slot_charges(context, {*net_prices, *declined}, side)
     prices = [charges[start_s].add(price) for start_s, price in net_prices.items()]
     worst = max(prices, default=None) if side == Side.BID else min(prices, default=None)
-    return SideEffect(local_wh, worst, declined_wh)
+    declined_wh = sum(declined.values())
+    declined_nano = sum(
+        energy_wh * charges[start_s].add(worse[start_s, side])
+        for start_s, energy_wh in declined.items()
+    )
+    mean = declined_nano // declined_wh if declined_wh else None
+    return SideEffect(local_wh, worst, declined_wh, mean)
 
 
 def _list_flows(
