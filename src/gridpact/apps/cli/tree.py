@@ -192,7 +192,7 @@ _COMMUNITY = Group(
             ),
             "supplier": Command(
                 "office.members.money:supplier",
-                "Show or enter the prices that savings are compared to.",
+                "Show or enter the prices of a member's own supplier.",
             ),
             "forget": Command(
                 "office.members.table:forget", "Erase a former member's personal data."
