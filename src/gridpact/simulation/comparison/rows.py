@@ -51,7 +51,9 @@ def measures_of(comparison: Comparison) -> list[Measure]:
     currency, days = comparison.currency, comparison.days
     measures = [*_build_money_measures(currency)]
     if comparison.sharing is not None and len(comparison.markets) > 1:
-        measures.insert(3, _build_added_measure(comparison))  # after the gain and its two parts
+        # A terminal shows only the first metrics, and this one is mostly 0 without own tariffs.
+        position = 3 if comparison.own_tariffs else len(measures)
+        measures.insert(position, _build_added_measure(comparison))
     if comparison.unequal_markets:
         measures += _build_baseline_measures(currency)
     if any(day.charges_saved_nano for day in days):
