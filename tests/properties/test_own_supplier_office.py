@@ -47,7 +47,8 @@ def enter_prices(rng, folder):
         )
         usual, special = rng.sample(cents, 2)
         hours, window = draw_window(rng)
-        run("community", "supplier", folder, member, option, f"{usual}; {window} {special}")
+        options = option, usual, f"{option}-windows", f"{window} {special}"
+        run("community", "supplier", folder, member, *options)
         prices[member] = [special if hour in hours else usual for hour in range(24)]
     return prices
 

@@ -71,7 +71,7 @@ def test_prices_hold_from_the_next_day_to_open_and_comparisons_follow(folder):
     assert read_record(folder) == OwnPrices(180_000, None, None, ())
     run("community", "advance", folder, day(1))
     assert enter(folder, "m1", "--retail", 30)["binds_from"] == str(day(2))
-    enter(folder, "m1", "--retail", "25,5")
+    enter(folder, "m1", "--retail", 25.5)
     run("community", "advance", folder, day(2))
     assert enter(folder, "m1", "--clear")["binds_from"] == str(day(3))
     run("community", "advance", folder, day(3))
@@ -212,18 +212,23 @@ def test_a_record_never_lets_a_member_pay_more_than_it_entered(folder):
 def test_windows_are_kept_checked_and_erased(tmp_path):
     table = TABLE + f"Eva Lang;{community_folder.BEN[:-1]}9;Verbrauch;01.01.2099;;\n"
     folder = found(tmp_path, "auction", *OWN, table=table).folder
-    enter(folder, "m4", "--retail", "28; 22:00-06:00 19,5")
-    printed = enter(folder, "m4", "--feed-in", "10:00-16:00 sat-sun 2")
+    enter(folder, "m4", "--retail", 28)
+    assert enter(folder, "m4", "--retail-windows", "22:00-06:00 19,5")["retail_micro_per_kwh"]
+    printed = enter(folder, "m4", "--feed-in-windows", "10:00-16:00 sat-sun 2")
     assert printed["retail_windows"] == "22:00-06:00 19.5"
     assert printed["feed_in_windows"] == "10:00-16:00 sat-sun 2"
     before = read_supplier_history(folder), read_record(folder, "m4")
     assert len(before[1].time_of_day.windows) == 2
     too_many = "; ".join(f"0{hour}:00-0{hour + 1}:00 20" for hour in range(8))
-    for text in (
-        *("", "nan", "inf", "28 19", "28; 19", "28; 22:00-06:00", "28; 22:00-06:00 feed_in=9"),
-        *("28; 22:00-06:00 0.19", "28; 22:00-06:00 1900", "28; 22:15-06:00 19", too_many),
-    ):
+    for text in ("", "nan", "inf", "28 19"):
         assert call("community", "supplier", folder, "m4", "--retail", text).code == 2, text
+    for text in (
+        *("19", "22:00-06:00", "22:00-06:00 feed_in=9"),
+        *("22:00-06:00 0.19", "22:00-06:00 1900", "22:15-06:00 19", too_many),
+    ):
+        assert call("community", "supplier", folder, "m4", "--retail-windows", text).code == 2, text
+    # Without a stored price, a bare number must not become one.
+    assert call("community", "supplier", folder, "m4", "--feed-in-windows", "19").code == 2
     assert (read_supplier_history(folder), read_record(folder, "m4")) == before
     Community(folder).apply(EraseMember("m4"))
     assert not read_supplier_history(folder)

@@ -127,16 +127,6 @@ def _describe_unsigned(problems: Iterable[Problem]) -> ActionOutcome[date | None
     return ActionOutcome(None, text, findings)
 
 
-def _describe_notation(text: str, key: str) -> InputError:
-    message = Message(
-        "{value} is not a price. Enter one such as 28.5. Hours with another price can follow, as "
-        "in “{example}”.",
-        value=shown(text),
-        example="28.5; 22:00-06:00 19; 17:00-21:00 mon-fri oct-mar 42",
-    )
-    return InputError([Problem(key, message)])
-
-
 def _split_text(text: str, key: str) -> tuple[int | None, str]:
     """Return the price outside the windows, if there is one, and the text of the windows."""
     first, _, windows = text.partition(";")
@@ -145,14 +135,21 @@ def _split_text(text: str, key: str) -> tuple[int | None, str]:
     try:
         return micro_per_kwh(float(first.replace(",", "."))), windows
     except (ValueError, OverflowError):
-        raise _describe_notation(text, key) from None
+        message = Message("{value} is not a price. Enter one such as 28.5.", value=shown(first))
+        raise InputError([Problem(key, message)]) from None
 
 
 def _parse_windows(text: str, key: str) -> tuple[Window, ...]:
     try:
         return parse_own_windows(text, key)
     except ValueError:
-        raise _describe_notation(text.strip(), key) from None
+        message = Message(
+            "{value} cannot be read. Give each span of hours once with its price, as in "
+            "“{example}”.",
+            value=shown(text.strip()),
+            example="22:00-06:00 19; 17:00-21:00 mon-fri oct-mar 42",
+        )
+        raise InputError([Problem(key, message)]) from None
 
 
 def _require_plausible(office: Office, prices: SupplierPrices, today: date) -> None:

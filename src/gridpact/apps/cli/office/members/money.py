@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import replace
 from datetime import date, datetime
 from functools import partial
+from math import isfinite
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -16,6 +18,7 @@ from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import get_price_unit
+from gridpact.core.units import MICRO_PER_CENT
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -70,19 +73,21 @@ def supplier(
     folder: Folder,
     member: Member,
     retail: Annotated[
-        str | None,
-        typer.Option(
-            metavar="CENTS",
-            help="The supplier's ct/kWh, with network charges and taxes. Hours with another price "
-            "follow, as in '28; 22:00-06:00 19; 17:00-21:00 mon-fri 42'.",
-        ),
+        float | None, typer.Option(help="The supplier's ct/kWh, with network charges and taxes.")
     ] = None,
     feed_in: Annotated[
-        str | None,
-        typer.Option(
-            metavar="CENTS", help="The ct/kWh that feed-in earns, without VAT, in the same form."
-        ),
+        float | None, typer.Option(help="The ct/kWh that feed-in earns, without VAT.")
     ] = None,
+    retail_windows: Annotated[
+        str,
+        typer.Option(
+            help="Hours with another retail price, as in '22:00-06:00 19; 17:00-21:00 mon-fri 42'. "
+            "A new --retail without them holds all day."
+        ),
+    ] = "",
+    feed_in_windows: Annotated[
+        str, typer.Option(help="Hours with another feed-in price, in the same form.")
+    ] = "",
     clear: Annotated[bool, typer.Option("--clear", help="Remove the stored prices.")] = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
@@ -101,14 +106,20 @@ def supplier(
     runner = Runner(command, folder, passphrase_file, quiet=as_json)
     person = person_named(read_people(folder), member, "member")
     stored = SupplierPrices() if clear else read_supplier_prices(folder)[person.id]
-    options = {"retail": retail, "feed_in": feed_in}
-    given = {key: text for key, text in options.items() if text is not None}
-    if empty := [key for key, text in given.items() if not text.strip()]:
-        raise InputError([Problem(empty[0], "is empty; give a price such as 28.5, or --clear")])
     outcome = None
-    if clear or given:
-        texts = format_supplier_prices(stored) | given
-        action = SetSupplierPrices.from_texts(person.id, **texts)
+    if clear or retail is not None or feed_in is not None or retail_windows or feed_in_windows:
+        action = SetSupplierPrices.from_texts(person.id, **format_supplier_prices(stored))
+        if retail is not None:
+            price = _convert_cents(retail, "retail")
+            action = replace(action, retail_micro_per_kwh=price, retail_windows="")
+        if feed_in is not None:
+            price = _convert_cents(feed_in, "feed_in")
+            action = replace(action, feed_in_micro_per_kwh=price, feed_in_windows="")
+        action = replace(
+            action,
+            retail_windows=retail_windows or action.retail_windows,
+            feed_in_windows=feed_in_windows or action.feed_in_windows,
+        )
         if not (passphrase_file or sys.stdin.isatty()):
             # Released scripts give no passphrase, and must not wait at a prompt.
             runner.session.unlock = partial(_unlock_without_prompt, folder)
@@ -127,6 +138,12 @@ def supplier(
         typer.echo(f"{key.replace('_', '-')}: {shown}")
     if outcome:
         typer.echo(str(outcome.summary))
+
+
+def _convert_cents(cents: float, name: str) -> int:
+    if not isfinite(cents * MICRO_PER_CENT):
+        raise InputError([Problem(name, f"{cents} is not a price; give one such as 28.5")])
+    return round(cents * MICRO_PER_CENT)
 
 
 def _unlock_without_prompt(folder: Path) -> SigningKey:
