@@ -67,6 +67,7 @@ _SENTENCES = (
     Message("Later corrections and purchases of certificates can change what is retired."),
     Message("CO2 was traced with the readings known when each day became final."),
     Message("The CO2 figures include the corrected readings."),
+    Message("The CO2 figures include an estimate for the corrected readings."),
     Message("The grid's carbon intensity is the market's fixed factor."),
     Message("No interval lacks a value."),
     Message("The market-based figure does not use the series."),
