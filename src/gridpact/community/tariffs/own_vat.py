@@ -33,7 +33,7 @@ def convert_retail(
 ) -> OwnPrices:
     """Return a record with `remove_vat` or `restore_vat` applied to each retail price.
 
-    Feed-in prices have no VAT, because a seller gets its own on top, whoever buys.
+    Feed-in prices stay as they are, because they are entered without VAT.
     """
 
     def apply(price: int | None) -> int | None:
