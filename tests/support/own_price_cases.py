@@ -18,7 +18,7 @@ EVERY_DAY = (tuple(range(7)), tuple(range(1, 13)))
 """The weekdays and months of a window."""
 EVENING = Window(17 * 3_600, 21 * 3_600, *EVERY_DAY, 410_000, None, None)
 RUN = OwnPriceRun(SLOT, SLOT + LENGTH_S, 190_000, None)
-PRICES = OwnPrices(190_000, None, TimeOfDay(UTC_CLOCK, (EVENING,)), ())
+PRICES = OwnPrices(190_000, None, TimeOfDay(UTC_CLOCK, (EVENING,)), (), 0)
 OWN_PRICE_BODIES = {Kind.OWN_PRICES: (SetOwnPrices(MARKET), PRICES)}
 OWN_PRICE_VALUES = (replace(PRICES, series=(RUN,)), OwnPriceDay([RUN]), AllocatedSlots([SLOT]))
 
@@ -26,7 +26,7 @@ OWN_PRICE_VALUES = (replace(PRICES, series=(RUN,)), OwnPriceDay([RUN]), Allocate
 def send_own_prices(bench, member, retail=None, feed_in=None, windows=(), series=()):
     """Record a member's own prices, whose windows are in UTC."""
     time_of_day = TimeOfDay(UTC_CLOCK, tuple(windows)) if windows else None
-    prices = OwnPrices(retail, feed_in, time_of_day, tuple(series))
+    prices = OwnPrices(retail, feed_in, time_of_day, tuple(series), 0)
     bench.accept(bench.write(member, Kind.OWN_PRICES, SetOwnPrices(MARKET), prices))
 
 

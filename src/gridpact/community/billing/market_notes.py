@@ -13,7 +13,7 @@ from gridpact.ledger.carbon.corrections import corrected_carbon_key, read_correc
 from gridpact.ledger.carbon.intensities import intensities_key
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.days.trading import PRO_RATA_SINCE
-from gridpact.ledger.rules.own_prices import own_prices_key
+from gridpact.ledger.rules.own_prices import OwnPrices, own_prices_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
 
 if TYPE_CHECKING:
@@ -78,7 +78,8 @@ def _note_grid_energy(
 
 def _has_standing_prices(office: Office, member: str, days: Sequence[Day]) -> bool:
     """Return whether neither windows nor the member's own prices apply on any of the days."""
-    has_own = own_prices_key(member, office.market.market) in office.entries
+    record = office.value(own_prices_key(member, office.market.market), OwnPrices)
+    has_own = record is not None and record.has_prices
     history = office.terms
     return not any(
         terms.time_of_day or (has_own and terms.binds_own_prices)

@@ -66,6 +66,8 @@ class SupplierHistory(NamedTuple):
 
     entries: tuple[tuple[date, SupplierPrices], ...] = ()
     """The prices with their first days, in chronological order."""
+    serial: int = 0
+    """The number of the latest entry; see `OwnPrices.serial`."""
 
     def on(self, day: date) -> SupplierPrices:
         """Return the prices of a day; before the first entry, they are the community's."""
@@ -74,17 +76,19 @@ class SupplierHistory(NamedTuple):
 
     def replace_from(self, day: date, prices: SupplierPrices) -> SupplierHistory:
         """Return the history with other prices from a day on."""
-        return SupplierHistory((*(item for item in self.entries if item[0] < day), (day, prices)))
+        earlier = (item for item in self.entries if item[0] < day)
+        return self._replace(entries=(*earlier, (day, prices)))
 
 
 @cache_query
 def _read_all(db: Connection) -> dict[str, SupplierHistory]:
     histories: dict[str, SupplierHistory] = defaultdict(SupplierHistory)
     rows = db.execute("SELECT * FROM supplier_prices ORDER BY first_day")
-    for member, first_day, retail, feed_in, *texts in rows:
+    for member, first_day, retail, feed_in, *texts, serial in rows:
         windows = parse_own_windows(texts[0], "retail"), parse_own_windows(texts[1], "feed_in")
         prices = SupplierPrices(retail, feed_in, *windows)
-        histories[member] = histories[member].replace_from(date.fromisoformat(first_day), prices)
+        history = histories[member].replace_from(date.fromisoformat(first_day), prices)
+        histories[member] = history._replace(serial=serial)
     return dict(histories)
 
 
@@ -103,6 +107,9 @@ def save_supplier_history(db: Connection, member: str, history: SupplierHistory)
     """Replace all prices of a member."""
     db.execute("DELETE FROM supplier_prices WHERE member_id = ?", (member,))
     db.executemany(
-        "INSERT INTO supplier_prices VALUES (?, ?, ?, ?, ?, ?)",
-        ((member, day.isoformat(), *prices.to_json().values()) for day, prices in history.entries),
+        "INSERT INTO supplier_prices VALUES (?, ?, ?, ?, ?, ?, ?)",
+        (
+            (member, day.isoformat(), *prices.to_json().values(), history.serial)
+            for day, prices in history.entries
+        ),
     )

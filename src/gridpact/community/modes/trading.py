@@ -28,7 +28,7 @@ from gridpact.community.trading.market_days import (
     list_unbilled_days,
     plan_day_billing,
 )
-from gridpact.community.trading.own_price_checks import check_bound_prices
+from gridpact.community.trading.own_price_checks import check_bound_prices, check_lost_prices
 from gridpact.community.trading.retail_vat import check_retail_vat
 from gridpact.community.trading.sites import read_sites
 from gridpact.community.trading.terms import format_terms
@@ -71,6 +71,7 @@ class Trading(Mode):
     def check_documents(self, period: str, documents: Sequence[Document]) -> Iterable[Finding]:
         yield from super().check_documents(period, documents)
         days = days_between(*self.office.settings.days_of(period))
+        yield from check_lost_prices(self.office)
         yield from check_bound_prices(self.office, days)
 
     def list_overdue_work(self, people: Sequence[Person]) -> list[OverdueWork]:

@@ -17,16 +17,13 @@ from gridpact.community.trading.own_prices import (
     build_record,
     find_binding_terms,
     format_supplier_prices,
+    is_entry_lost,
+    read_record,
 )
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
-from gridpact.ledger.rules.own_prices import (
-    OwnPriceDay,
-    do_prices_bind,
-    own_price_day_key,
-    own_prices_key,
-)
+from gridpact.ledger.rules.own_prices import OwnPriceDay, do_prices_bind, own_price_day_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -61,7 +58,7 @@ def check_self_signed_prices(office: Office) -> Iterator[Finding]:
     names = [
         person.member.name
         for person in read_people(office.folder)
-        if not person.sealed_key and own_prices_key(person.id, MARKET) in office.entries
+        if not person.sealed_key and read_record(office.view, person.id).has_prices
     ]
     if names and find_binding_terms(office.view):
         text = Message(
@@ -70,6 +67,23 @@ def check_self_signed_prices(office: Office) -> Iterator[Finding]:
             names=", ".join(names),
         )
         yield Finding("supplier_prices_outdated", Level.WARNING, text)
+
+
+def check_lost_prices(office: Office) -> Iterator[Finding]:
+    """Name the members whose latest prices the ledger has, but a restored database lacks."""
+    names = [
+        person.member.name
+        for person in read_people(office.folder)
+        if person.sealed_key and is_entry_lost(office, person)
+    ]
+    if names and find_binding_terms(office.view):
+        text = Message(
+            "The restored records lack the latest supplier's prices of {names}. These prices "
+            "still hold for trades, but savings ignore them, and they cannot follow a change of "
+            "VAT. Ask these members to enter them again.",
+            names=", ".join(names),
+        )
+        yield Finding("supplier_prices_lost", Level.WARNING, text)
 
 
 def check_bound_prices(office: Office, days: Iterable[date]) -> Iterator[Finding]:

@@ -1,14 +1,16 @@
 """The ledger's records of the prices of members' own suppliers.
 
 The office's database has the prices as members enter them, and the records follow from it. The
-office's agents sign a record again whenever it differs, so a crash, a restore, a move and a new
-VAT rate need no steps of their own.
+office's agents sign a record again whenever it differs, so a crash, a move and a new VAT rate need
+no steps of their own. After a restore, the ledger's record can be the newer one, and then stays.
 """
 
 from __future__ import annotations
 
 from datetime import date
 from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
 
 from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.database.versions import read_version
@@ -106,7 +108,8 @@ def build_record(
     if windows:
         clock = build_clock(terms.time_zone, date.fromisoformat(terms.first_day))
         time_of_day = TimeOfDay(clock, windows)
-    entered = OwnPrices(prices.retail_micro_per_kwh, prices.feed_in_micro_per_kwh, time_of_day, ())
+    flat = prices.retail_micro_per_kwh, prices.feed_in_micro_per_kwh
+    entered = OwnPrices(*flat, time_of_day, series=(), serial=0)
     status = get_status_on(person.member.vat_timeline, day)
     return convert_retail(entered, remove_vat, settings.get_vat_permille(day, status))
 
@@ -116,11 +119,12 @@ def build_records(
 ) -> dict[str, OwnPrices]:
     """Return the records for a day by member id, for the members that have entered prices."""
     histories = read_supplier_history(folder)
-    return {
-        person.id: build_record(settings, terms, person, histories[person.id].on(date.max), day)
-        for person in read_people(folder)
-        if person.id in histories
-    }
+    records = {}
+    for person in read_people(folder):
+        if history := histories.get(person.id):
+            record = build_record(settings, terms, person, history.on(date.max), day)
+            records[person.id] = replace(record, serial=history.serial)
+    return records
 
 
 class RecordCache:
@@ -147,9 +151,21 @@ class RecordCache:
         return self._records
 
 
-def is_signed(view: LedgerView, member: str, record: OwnPrices) -> bool:
-    """Return whether the ledger has this record for a member."""
-    return record == (view.get(own_prices_key(member, MARKET), OwnPrices) or NO_OWN_PRICES)
+def read_record(view: LedgerView, member: str) -> OwnPrices:
+    """Return a member's record on the ledger, or `NO_OWN_PRICES`."""
+    return view.get(own_prices_key(member, MARKET), OwnPrices) or NO_OWN_PRICES
+
+
+def needs_signing(view: LedgerView, member: str, record: OwnPrices) -> bool:
+    """Return whether a record differs from the ledger's, and is not older than it."""
+    signed = read_record(view, member)
+    return record != signed and record.serial >= signed.serial
+
+
+def is_entry_lost(office: Office, person: Person) -> bool:
+    """Return whether the ledger has a later entry of a member's prices than the database."""
+    stored = read_supplier_history(office.folder)[person.id]
+    return read_record(office.view, person.id).serial > stored.serial
 
 
 def sign_records(office: Office, key: SigningKey) -> None:
@@ -167,7 +183,7 @@ def sign_records(office: Office, key: SigningKey) -> None:
     requests = [
         TransactionRequest(open_author(person, key), Kind.OWN_PRICES, SetOwnPrices(MARKET), record)
         for person in read_people(office.folder)
-        if (record := records.get(person.id)) and not is_signed(view, person.id, record)
+        if (record := records.get(person.id)) and needs_signing(view, person.id, record)
         if may_sign_for(office, person)
     ]
     if requests:

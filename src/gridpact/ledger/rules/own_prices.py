@@ -77,6 +77,14 @@ class OwnPrices(Wire, frozen=True):
     """The hours with other prices. Its windows have no network fee."""
     series: Annotated[tuple[OwnPriceRun, ...], Meta(max_length=SERIES_MAX)]
     """Prices of single slots, which replace all others. Only a simulated market accepts them."""
+    serial: Natural
+    """How often the member has entered prices at the office, or 0 if it signs them itself. By this
+    number, an office that was restored from an older copy knows that the record is newer."""
+
+    @property
+    def has_prices(self) -> bool:
+        """Whether any price differs from the market's; otherwise only the serial is left."""
+        return replace(self, serial=0) != NO_OWN_PRICES
 
     def build_run(self, start_s: int) -> OwnPriceRun:
         """Return the prices of the slot that starts at a Unix time."""
@@ -92,7 +100,7 @@ class OwnPrices(Wire, frozen=True):
         return OwnPriceRun(start_s, start_s, retail, feed_in)
 
 
-NO_OWN_PRICES = OwnPrices(None, None, None, ())
+NO_OWN_PRICES = OwnPrices(None, None, None, (), 0)
 
 
 class OwnPriceDay(Wire, frozen=True):
@@ -111,7 +119,7 @@ OWN_PRICE_DAY_LEAF = Leaf("own-price-day", OwnPriceDay, Privacy.OWNED, of_slot)
 
 
 def own_prices_key(member: str, market: str) -> str:
-    """Return the key of a member's latest `OwnPrices`; it is absent without any."""
+    """Return the key of a member's latest `OwnPrices`, which may be absent."""
     return f"{OWN_PRICES_LEAF.name}/{member}/{market}"
 
 
@@ -187,6 +195,8 @@ def fix_own_prices(draft: Draft, market: Market, opened_s: Iterable[int]) -> Non
             starts_by_day[day].append(start_s)
     for key, (day, starts_s) in product(keys, starts_by_day.items()):
         prices = draft.require(key, OwnPrices)
+        if not prices.has_prices:
+            continue
         day_key = own_price_day_key(owner_of(key), name, day)
         stored = draft.get(day_key, OwnPriceDay)
         runs = [] if stored is None else list(stored.runs)

@@ -36,4 +36,4 @@ def list_own_prices(
         for own, group in groupby(zip(slots, *columns, strict=True), key=lambda item: item[1:]):
             starts_s = [item[0].start_s for item in group]
             runs.append(OwnPriceRun(starts_s[0], starts_s[-1], *own))
-        yield row, OwnPrices(None, None, None, tuple(runs))
+        yield row, OwnPrices(None, None, None, tuple(runs), 0)

@@ -34,9 +34,9 @@ def build_window(first, end, retail=None, feed_in=None):
 
 
 PRICES = {
-    ADA: OwnPrices(220_000, None, build_window(11, 13, retail=170_000), ()),
-    SUN: OwnPrices(None, 130_000, build_window(14, 24, feed_in=300_000), ()),
-    BEN: OwnPrices(400_000, None, None, ()),
+    ADA: OwnPrices(220_000, None, build_window(11, 13, retail=170_000), (), 0),
+    SUN: OwnPrices(None, 130_000, build_window(14, 24, feed_in=300_000), (), 0),
+    BEN: OwnPrices(400_000, None, None, (), 0),
 }
 
 
@@ -138,7 +138,7 @@ def test_a_battery_saves_its_charge_for_a_dear_evening(tmp_path):
     terms = [OWN, "time_of_day=17:00-21:00 mon retail=48"]
     street = Street(tmp_path, "requests", 2, [0], wait="6d", terms=terms)
     evening = Window(17 * HOUR_S, 21 * HOUR_S, (2,), EVERY_DAY[1], 480_000, None, None)
-    sign_prices(street.folder, "m1", OwnPrices(None, None, TimeOfDay(UTC_CLOCK, (evening,)), ()))
+    sign_prices(street.folder, "m1", OwnPrices(None, None, TimeOfDay(UTC_CLOCK, (evening,)), (), 0))
     street.live(DULL_DAY * 5)
     street.live(DULL_DAY[:1])  # The ledger settles the five days from which the plans learn.
     street.run_batteries(DULL_DAY[1:] + DULL_DAY + DULL_DAY[:21])

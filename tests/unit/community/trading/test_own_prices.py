@@ -1,6 +1,8 @@
 """The office stores the prices of members' suppliers, and keeps the ledger's records in step."""
 
 import json
+import sqlite3
+from contextlib import closing
 from datetime import datetime
 from random import Random
 from unittest.mock import patch
@@ -24,7 +26,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, Office
 from gridpact.community.tariffs.own_windows import parse_own_windows
 from gridpact.community.tariffs.prices import Comparison
-from gridpact.community.trading.own_price_checks import check_self_signed_prices
+from gridpact.community.trading.own_price_checks import check_lost_prices, check_self_signed_prices
 from gridpact.community.trading.own_prices import build_record
 from gridpact.community.views.members.export import export_member
 from gridpact.ledger.governance.types import Vote
@@ -68,7 +70,7 @@ def list_bound_retail(folder, *numbers):
 
 def test_prices_hold_from_the_next_day_to_open_and_comparisons_follow(folder):
     assert enter(folder, "m1", "--retail", 18)["binds_from"] == str(day(1))
-    assert read_record(folder) == OwnPrices(180_000, None, None, ())
+    assert read_record(folder) == OwnPrices(180_000, None, None, (), 1)
     run("community", "advance", folder, day(1))
     assert enter(folder, "m1", "--retail", 30)["binds_from"] == str(day(2))
     enter(folder, "m1", "--retail", 25.5)
@@ -91,6 +93,28 @@ def test_agents_sign_after_a_crash_and_follow_the_vat(folder):
     configure(Office.open(folder), vat=f'{{2026-01-01 = "small_business", {day(2)} = "standard"}}')
     run("community", "advance", folder, day(2))
     assert list_bound_retail(folder, 1, 2) == [250_000, 208_333]
+
+
+def copy_database(source, target):
+    with closing(sqlite3.connect(source)) as old, closing(sqlite3.connect(target)) as new:
+        old.backup(new)
+
+
+@pytest.mark.parametrize(("later", "retail"), [(("--retail", 18), 180_000), (("--clear",), None)])
+def test_a_restored_database_does_not_undo_later_prices(folder, tmp_path, later, retail):
+    enter(folder, "m1", "--retail", 30)
+    enter(folder, "m2", "--feed-in", 9)
+    copy_database(folder / "office.sqlite", tmp_path / "older.sqlite")
+    enter(folder, "m1", *later)
+    copy_database(tmp_path / "older.sqlite", folder / "office.sqlite")
+    run("community", "advance", folder, day(1))
+    assert list_bound_retail(folder, 1) == [retail]
+    (finding,) = check_lost_prices(Office.open(folder))
+    assert finding.values == {"names": "Ada Moser"}
+    enter(folder, "m1", "--retail", 25)
+    run("community", "advance", folder, day(2))
+    assert list_bound_retail(folder, 2) == [250_000]
+    assert not list(check_lost_prices(Office.open(folder)))
 
 
 def test_a_script_without_the_passphrase_stores_prices_for_the_agents_to_sign(tmp_path):
@@ -118,7 +142,7 @@ def test_the_office_signs_beside_the_node_but_only_with_keys_that_it_may_use(fol
         wait_until(lambda: is_listening(rpc_socket_path(folder)))
         assert enter(folder, "m2", "--feed-in", 25)["binds_from"]
         assert enter(folder, "m3", "--retail", 25)["binds_from"]
-    assert read_record(folder, "m2") == OwnPrices(None, 250_000, None, ())
+    assert read_record(folder, "m2") == OwnPrices(None, 250_000, None, (), 1)
     community.apply(ReplaceMemberKey("m3", SigningKey(bytes(32)).public))
     community.apply(SuspendMemberKey("m1"))
     own, suspended = (enter(folder, name, "--retail", 18) for name in ("m3", "m1"))

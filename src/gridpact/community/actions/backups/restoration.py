@@ -166,8 +166,8 @@ class Restoration:
             )
             return [Finding("restore_unconfirmed", Level.WARNING, text)]
         text = Message(
-            "Later changes of mandates, bank accounts, memberships, logins and passwords are "
-            "missing. Repeat them before the next direct debit."
+            "Later changes of mandates, bank accounts, memberships, suppliers' prices, logins and "
+            "passwords are missing. Repeat them before the next direct debit."
         )
         return list_findings("repeat_decisions", Level.WARNING, [] if self.is_newest else [text])
 

@@ -35,6 +35,7 @@ from gridpact.community.members.directory import read_people, with_new_key, writ
 from gridpact.community.members.keys import is_key_pending, key_changes
 from gridpact.community.office import KEY, LEDGER, OFFICE, SETTINGS, Office, Task
 from gridpact.community.trading.agents import may_sign_for
+from gridpact.community.trading.own_price_checks import check_lost_prices
 from gridpact.community.views.backups.office_copy import RETIRED, check_target, open_store
 from gridpact.core.errors import StoreError
 from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atomically
@@ -101,6 +102,7 @@ def take_over(
         key = own_key or create_next_key(folder, passphrase)
         head, office = generation.head, Office.open(folder, may_lack_members=True)
         findings = [*generation.findings, *_check_complete(office, generation)]
+        findings += check_lost_prices(office)
         if lost_key:
             rotation = Task(Kind.ROTATE_KEY, RotateKey(key.public, 0), None, "the office's new key")
             office.write([rotation], lost_key)

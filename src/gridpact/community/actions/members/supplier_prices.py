@@ -26,6 +26,7 @@ from gridpact.community.trading.own_prices import (
     find_binding_day,
     find_binding_terms,
     find_next_day,
+    read_record,
     sign_records,
 )
 from gridpact.core.errors import InputError, Problem, shown
@@ -204,10 +205,11 @@ def _require_usable_windows(office: Office, person: Person, prices: SupplierPric
 def _store_prices(office: Office, person: Person, prices: SupplierPrices, today: date) -> None:
     """Store prices from the next day to open, or for all days if the member's never bind."""
     history = read_supplier_history(office.folder)[person.id]
+    serial = 1 + max(history.serial, read_record(office.view, person.id).serial)
     can_bind = bool(person.sealed_key) and any(map(do_prices_bind, office.terms.terms))
     if can_bind or any(day > date.min for day, _ in history.entries):
         history = history.replace_from(find_next_day(office.view) or today, prices)
     else:
         history = SupplierHistory(() if prices == SupplierPrices() else ((date.min, prices),))
     with write_database(office.folder) as db:
-        save_supplier_history(db, person.id, history)
+        save_supplier_history(db, person.id, history._replace(serial=serial))

@@ -25,7 +25,7 @@ from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.payments.ledger_balances import begin_tracking
 from gridpact.community.readings.deliveries import ARCHIVE
-from gridpact.community.trading.own_price_checks import check_self_signed_prices
+from gridpact.community.trading.own_price_checks import check_lost_prices, check_self_signed_prices
 from gridpact.community.views.billing.price_change_questions import ask_about_price_changes
 from gridpact.community.views.questions import apply_answers, select_open
 from gridpact.core.errors import InputError, Problem
@@ -69,6 +69,7 @@ class SaveSettings(Action[list[str], int]):
             findings += apply_answers(office, get_mode(office).check_prices())
             findings += check_vat(office)
             findings += check_self_signed_prices(office)
+            findings += check_lost_prices(office)
         if any(key.startswith(("fees.", "prices.fee_per_month")) for key in keys):
             findings = [*findings, *check_fees(office)]
         if any(key.startswith(("prices.", "time_of_day.")) for key in keys):

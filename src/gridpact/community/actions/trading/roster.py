@@ -22,7 +22,7 @@ from gridpact.community.office import (
     is_moving,
 )
 from gridpact.community.trading.agents import is_in_custody, open_author
-from gridpact.community.trading.own_prices import RecordCache, is_signed
+from gridpact.community.trading.own_prices import RecordCache, needs_signing
 from gridpact.community.views.energy.coverage import forecast_coverage
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.genesis import Market
@@ -95,7 +95,7 @@ class _OfficeAgents:
         records = self._records.read(view)
         for (member, _), agent in self._assignments.items():
             record = records.get(member)
-            if record and agent.duty is not _demand_restart and not is_signed(view, member, record):
+            if record and agent.duty is not _demand_restart and needs_signing(view, member, record):
                 duty = partial(_sign_prices, record)
                 yield Assignment(f"prices of {member}", agent.author, agent.market, duty)
 

@@ -8,11 +8,12 @@ CREATE TABLE supplier_prices (
     feed_in_micro_per_kwh INTEGER,
     retail_windows TEXT NOT NULL,   -- such as '22:00-06:00 19; 17:00-21:00 mon-fri 42'
     feed_in_windows TEXT NOT NULL,
+    serial INTEGER NOT NULL,        -- of the member's latest entry, as in its record on the ledger
     PRIMARY KEY (member_id, first_day)
 ) STRICT;
 
 INSERT INTO supplier_prices
-SELECT member_id, '0001-01-01', retail_micro_per_kwh, feed_in_micro_per_kwh, '', ''
+SELECT member_id, '0001-01-01', retail_micro_per_kwh, feed_in_micro_per_kwh, '', '', 0
 FROM undated_supplier_prices;
 
 DROP TABLE undated_supplier_prices;

@@ -146,6 +146,25 @@ def test_a_price_that_the_ledger_lacks_is_not_said_to_hold(own):
     assert not read_text(page, "holds-since")
 
 
+def test_a_member_is_asked_for_a_price_that_the_office_has_lost(own):
+    with browse(own) as client:
+        client.post(PATH, data={"retail": 30})
+        with write_database(own) as db:
+            save_supplier_history(db, "m1", SupplierHistory())
+        assert "save them again" in read_text(client.get(PATH), "supplier")
+        assert read_text(client.post(PATH, data={"retail": 30}), "holds-since")
+
+
+def test_a_block_is_an_exception_for_the_member_who_asks_for_it(tmp_path):
+    folder = start(tmp_path, "blocks")
+    block = "blocks=[{power_kw=0.5, minutes=120, start='09:00', end='15:00'}]"
+    run("community", "instruct", folder, "Ben Kern", "--set", block)
+    with browse(folder) as client:
+        assert not read_text(client.get(PATH), "exceptions")
+        switch_member(client, "m3")
+        assert "block" in read_text(client.get(PATH), "exceptions")
+
+
 def test_a_member_with_its_own_key_gets_the_command_instead_of_the_form(founded, monkeypatch):
     monkeypatch.setattr(agent, "holds_own_key", lambda *_: True)
     with browse(founded) as client:

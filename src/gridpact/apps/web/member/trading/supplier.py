@@ -7,21 +7,23 @@ from datetime import date
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from gridpact.apps.web.member.access import require_person
 from gridpact.apps.web.member.supplier_form import build_supplier_form, list_common_prices
 from gridpact.apps.web.member.trading.supplier_effect import read_effect
 from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
-from gridpact.community.office import MARKET
 from gridpact.community.trading.own_prices import (
     build_record,
     find_binding_terms,
     find_next_day,
-    is_signed,
+    is_entry_lost,
+    read_record,
 )
 from gridpact.community.views.members.prices import list_member_prices
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
-from gridpact.ledger.rules.own_prices import OwnPrices, do_prices_bind, own_prices_key
+from gridpact.ledger.rules.own_prices import do_prices_bind
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -66,7 +68,7 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
         if has_prices and not is_unsigned:
             since = _find_first_day(office, terms, history)
     else:
-        has_prices = office.value(own_prices_key(person.id, MARKET), OwnPrices) is not None
+        has_prices = read_record(office.view, person.id).has_prices
     effect = read_effect(context, since or date.min)
     exceptions = list(_list_exceptions(context, person, agent.instructions))
     if agent.has_own_key:
@@ -84,6 +86,7 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
         "common": common,
         "has_prices": has_prices,
         "is_unsigned": is_unsigned,
+        "is_lost": is_unsigned and is_entry_lost(office, person),
         "holds_since": since,
         "next_day": next_day,
         "effect": effect,
@@ -96,7 +99,7 @@ def _is_on_ledger(
 ) -> bool:
     with suppress(InputError, ValueError):  # The office cannot sign such prices either.
         record = build_record(office.settings, terms, person, prices, day)
-        return is_signed(office.view, person.id, record)
+        return record == replace(read_record(office.view, person.id), serial=0)
     return False
 
 
@@ -116,6 +119,11 @@ def _list_exceptions(
     snapshot = context.community.read()
     if text := _MARKET_EXCEPTIONS.get(snapshot.office.market.mechanism):
         yield text
+    if getattr(instructions, "blocks", ()):  # Only the block market's members have them.
+        yield Message(
+            "For a block that you have asked for, your price limits the mean of its whole run. "
+            "A single slot can be worse."
+        )
     buys_certificates = instructions.certificate_premium or instructions.buy_certificates_below
     green_demand = getattr(instructions, "green", ())  # Only a microgrid's member has one.
     if buys_certificates or green_demand:

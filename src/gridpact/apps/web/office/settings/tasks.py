@@ -76,8 +76,8 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     if not (restore := read_restore(office.folder)).is_reviewed:
         title = restore.title
         detail = Message(
-            "Later changes of mandates, bank accounts, memberships, logins and passwords are "
-            "missing. Repeat them before the next direct debit."
+            "Later changes of mandates, bank accounts, memberships, suppliers' prices, logins and "
+            "passwords are missing. Repeat them before the next direct debit."
         )
         tasks.append(Task(title, detail, Message("Check the records"), BACKUPS, "alert", "bad"))
     # Backups are dated by the wall clock, even in a rehearsal.
