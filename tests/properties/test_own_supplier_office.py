@@ -3,8 +3,8 @@
 from fractions import Fraction
 from random import Random
 
-from tests.support.node_runs import count_verdicts
-from tests.support.searches import cases
+from tests.support.node_runs import HOUR_S, at, count_verdicts
+from tests.support.searches import cases, seeds
 from tests.support.sepa_office import configure
 from tests.support.trading_community import day, found, run
 
@@ -19,6 +19,7 @@ from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import MemberDay, member_day_key
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.memory_state import PlainState
+from gridpact.markets.blocks.agents.member import list_schedule
 from gridpact.operations.view import read_ledger
 
 DAY, SUNNY = day(30), range(8, 16)
@@ -53,10 +54,12 @@ def enter_prices(rng, folder):
     return prices
 
 
-def import_readings(rng, folder):
+def import_readings(rng, folder, known_kwh=()):
+    """Import random readings, except for the given ones by member and hour."""
     rows = [";".join(["Zeit", *POINTS.values()])]
     for hour in range(24):
-        kwh = (rng.random() * (2 * (hour in SUNNY) if name in SELLERS else 1) for name in POINTS)
+        drawn = {m: rng.random() * (2 * (hour in SUNNY) if m in SELLERS else 1) for m in POINTS}
+        kwh = (dict(known_kwh).get((member, hour), value) for member, value in drawn.items())
         cells = (f"{value:.3f}".replace(".", ",") for value in kwh)
         rows.append(";".join([f"{DAY:%d.%m.%Y} {hour:02}:00", *cells]))
     path = folder.parent / f"{rng.random()}.csv"
@@ -122,3 +125,37 @@ def test_default_agents_lose_in_no_slot_against_their_own_supplier(tmp_path, mar
         total_nano = sum(side.traded_nano + side.shared_nano for side in sides)
         assert sum(line.amount_nano for line in energy) == total_nano
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
+
+
+@seeds(1, 8)
+def test_a_block_beats_the_supplier_over_its_run_and_makes_nobody_else_lose(tmp_path, seed):
+    rng = Random(seed)
+    folder = found(tmp_path, "blocks", "--start", DAY, "--term", "wait=2h", table=TABLE).folder
+    prices = enter_prices(rng, folder)
+    buyers = [member for member in prices if member not in SELLERS]
+    for member in buyers:
+        block = f"power_kw=0.2, minutes={60 * rng.randint(2, 5)}, start='07:00', end='17:00'"
+        run("community", "instruct", folder, member, "--set", f"blocks=[{{{block}}}]")
+    run("community", "advance", folder, DAY)
+    with read_ledger(folder / LEDGER) as view:
+        runs = {
+            member: range((item.start_s - at(30)) // HOUR_S, (item.end_s - at(30)) // HOUR_S)
+            for member in buyers
+            for item in list_schedule(view, view.genesis.markets[0], member)
+            if item.action == "run load"
+        }
+    assert runs
+    run("community", "advance", folder, "2026-12-01")
+    import_readings(rng, folder, {(m, hour): 0.2 for m, hours in runs.items() for hour in hours})
+    run("community", "advance", folder, "2026-12-01T04:00")
+    shares, _ = read_day(folder)
+    others = {member: slots for member, slots in shares.items() if member not in runs}
+    check_slots(others, prices, 1, has_transfers=False)
+    for member, hours in runs.items():
+        saved_nano = 0
+        for hour in hours:
+            tariff, _, bought, _ = shares[member][hour]
+            highest = prices[member][hour] * MICRO_PER_CENT - tariff.network_fee_micro_per_kwh
+            saved_nano += bought.total_wh * highest + bought.traded_nano + bought.shared_nano
+        assert any(shares[member][hour].bought.traded_wh for hour in hours)
+        assert saved_nano >= 0, member
