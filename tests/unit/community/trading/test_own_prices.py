@@ -1,6 +1,7 @@
 """The office stores the prices of members' suppliers, and keeps the ledger's records in step."""
 
 import json
+import shutil
 import sqlite3
 from contextlib import closing
 from datetime import datetime
@@ -21,6 +22,7 @@ from gridpact.community.actions.members.edits import EraseMember
 from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
 from gridpact.community.actions.trading.member_devices import ReplaceMemberKey, SuspendMemberKey
 from gridpact.community.actions.trading.terms import ChangeTerms
+from gridpact.community.database.connection import REVISION
 from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, Office
@@ -95,18 +97,23 @@ def test_agents_sign_after_a_crash_and_follow_the_vat(folder):
     assert list_bound_retail(folder, 1, 2) == [250_000, 208_333]
 
 
-def copy_database(source, target):
-    with closing(sqlite3.connect(source)) as old, closing(sqlite3.connect(target)) as new:
+def copy_records(source, target):
+    """Copy the office's database without the ledger, as a takeover from the partners does."""
+    with (
+        closing(sqlite3.connect(source / "office.sqlite")) as old,
+        closing(sqlite3.connect(target / "office.sqlite")) as new,
+    ):
         old.backup(new)
+    shutil.copy(source / REVISION, target)
 
 
 @pytest.mark.parametrize(("later", "retail"), [(("--retail", 18), 180_000), (("--clear",), None)])
 def test_a_restored_database_does_not_undo_later_prices(folder, tmp_path, later, retail):
     enter(folder, "m1", "--retail", 30)
     enter(folder, "m2", "--feed-in", 9)
-    copy_database(folder / "office.sqlite", tmp_path / "older.sqlite")
+    copy_records(folder, tmp_path)
     enter(folder, "m1", *later)
-    copy_database(tmp_path / "older.sqlite", folder / "office.sqlite")
+    copy_records(tmp_path, folder)
     run("community", "advance", folder, day(1))
     assert list_bound_retail(folder, 1) == [retail]
     (finding,) = check_lost_prices(Office.open(folder))
