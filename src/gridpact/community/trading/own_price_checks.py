@@ -79,8 +79,8 @@ def check_lost_prices(office: Office) -> Iterator[Finding]:
     if names and find_binding_terms(office.view):
         text = Message(
             "The restored records lack the latest supplier's prices of {names}. These prices "
-            "still hold for trades, but savings ignore them, and they cannot follow a change of "
-            "VAT. Ask these members to enter them again.",
+            "still hold for trades, but some comparisons lack them, and they cannot follow a "
+            "change of VAT. Ask these members to enter them again.",
             names=", ".join(names),
         )
         yield Finding("supplier_prices_lost", Level.WARNING, text)
