@@ -1,0 +1,23 @@
+"""The office's decision that a member's imported readings of a day replace those of its devices."""
+
+from __future__ import annotations
+
+from gridpact.core.codec import Wire
+from gridpact.ledger.rules.terms import StateReader
+
+OVERRIDE, OVERRIDES_SINCE = "device-override", 10
+"""The namespace of the marks, and the first version of the rules that has it."""
+
+
+class DeviceOverride(Wire, frozen=True):
+    """The mark of a member's day on which the file's measured values replace the devices'."""
+
+
+def override_key(owner: str, market: str, day: str) -> str:
+    """Return the state key of a member's `DeviceOverride`; absent while its devices are billed."""
+    return f"{OVERRIDE}/{owner}/{market}/{day}"
+
+
+def is_device_overridden(state: StateReader, market: str, owner: str, day: str) -> bool:
+    """Return whether a member's imported readings of a day replace those of its devices."""
+    return state.get(override_key(owner, market, day), DeviceOverride) is not None
