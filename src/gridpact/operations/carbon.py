@@ -36,6 +36,7 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.ledger.settlement import choose_readings, registers_of
 from gridpact.operations.duty import Context, Job, OverdueWork, Request, Step, Wake
+from gridpact.operations.metering import has_unreported_files
 from gridpact.operations.view import LedgerView
 
 BUSES = "buses.json"
@@ -89,6 +90,8 @@ def allocate_carbon(folder: Path, context: Context) -> Iterator[Step]:
         due_s = max(plan.readings_deadline_s, plan.day.get_moved_s(Phase.SETTLED))
         if context.now_s < due_s:
             yield Wake(due_s)
+            continue
+        if has_unreported_files(view, plan):
             continue
         # A final day can no longer get carbon, so fall back to an untraced allocation before then.
         give_up_s = due_s + CARBON_WAIT_S // 2

@@ -1,31 +1,36 @@
-"""The metering operator's duty: slot readings from files, and estimates after the deadline."""
+"""The metering operator's duty: slot readings from files, and estimates for missing ones."""
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from typing import cast
 
 from gridpact.core.model import Phase, SlotReadings, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.days.day_files import DayFile
 from gridpact.ledger.days.derived_readings import (
     BILLED,
     FILES_WAIT_S,
     MeterDay,
     compute_estimates_due_s,
-    compute_file_version,
     get_day_terms,
     list_meter_days,
     waits_for_files,
 )
-from gridpact.ledger.days.types import DayEnergy, energy_key
+from gridpact.ledger.days.device_gaps import (
+    awaits_files,
+    list_deadline_batches,
+    list_early_estimates,
+    list_file_owners,
+)
 from gridpact.ledger.kernel import owner_of
-from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_carbon_key, slot_key
+from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.terms import StateReader
-from gridpact.ledger.rules.timetable import DayPlan, list_plans
+from gridpact.ledger.rules.timetable import DayPlan, estimates_early, list_plans
 from gridpact.ledger.rules.transactions import BatchPayload, Kind, ReportBatch
 from gridpact.operations.duty import Context, OverdueWork, Request, Step, Wake
+from gridpact.operations.goods import read_rules_version
 from gridpact.operations.view import LedgerView
 
 FILES_OVERDUE_S = FILES_WAIT_S - 7 * SECONDS_PER_DAY
@@ -72,27 +77,57 @@ def _has_readings(state: StateReader, market: str, start_s: int, owners: Sequenc
 
 
 def report_readings(context: Context) -> Iterator[Step]:
-    """Report each delivered day from its file, and fill the gaps that remain at its deadline."""
-    view, now_s = context.view, context.now_s
-    owners = list_owners(view)
-    for plan in view.list_plans(context.market):
-        if plan.day.count(Phase.DELIVERED) < plan.day.slots:
-            continue
-        is_late = now_s >= plan.readings_deadline_s
-        name = ("files", plan.market.market, plan.day.day)
-        wait_end_s = view.recall(name, _compute_wait_end_s, plan, owners, is_late)
-        if now_s < wait_end_s:
-            yield Wake(wait_end_s)
-            continue
-        # The allocation of carbon closes a day's readings; later files correct only its bills.
-        if view.value(slot_carbon_key(plan.market.market, plan.day.start_s)) is not None:
-            continue
-        yield Wake(plan.readings_deadline_s)
-        reports = list(_list_reports(view, plan, owners, is_late=is_late))
-        yield from reports
+    """Report each delivered day from its file, and estimate the readings that are overdue."""
+    owners = list_owners(context.view)
+    for plan in context.view.list_plans(context.market):
+        steps = list(_report_day(context, plan, owners))
+        yield from steps
         # The loop sends one day in a round, but a rejected day must not hold up the later ones.
-        if not all(map(context.is_held, reports)):
+        if any(isinstance(step, Request) and not context.is_held(step) for step in steps):
             return
+
+
+def has_unreported_files(view: LedgerView, plan: DayPlan) -> bool:
+    """Return whether a settled day's readings must stay open until its files are reported."""
+    if not _estimates_early(view, plan):
+        return False
+    name = ("unreported files", plan.market.market, plan.day.day)
+    return view.recall(name, awaits_files, plan, list_owners(view))
+
+
+def _estimates_early(view: LedgerView, plan: DayPlan) -> bool:
+    return estimates_early(view, plan.market.market, plan.day.start_s, read_rules_version(view))
+
+
+def _report_day(context: Context, plan: DayPlan, owners: list[str]) -> Iterator[Step]:
+    view, now_s = context.view, context.now_s
+    is_delivered = plan.day.count(Phase.DELIVERED) == plan.day.slots
+    is_late = is_delivered and now_s >= plan.readings_deadline_s
+    is_early = _estimates_early(view, plan)
+    if is_early and not is_late:
+        yield from _estimate_silent_devices(context, plan, owners)
+    if not is_delivered:
+        return
+    name = (plan.market.market, plan.day.day)
+    wait_end_s = view.recall(("files", *name), _compute_wait_end_s, plan, owners, is_late)
+    if now_s < wait_end_s:
+        yield Wake(wait_end_s)
+    # The allocation of carbon closes a day's readings; later files correct only its bills.
+    elif view.value(slot_carbon_key(plan.market.market, plan.day.start_s)) is None:
+        yield Wake(plan.readings_deadline_s)
+        yield from view.recall(("reports", *name), _list_reports, plan, owners, is_late, is_early)
+
+
+def _estimate_silent_devices(context: Context, plan: DayPlan, owners: list[str]) -> Iterator[Step]:
+    """Estimate the slots that have waited long enough; this reads no meter until one has."""
+    waiting = plan.list_waiting(Phase.METERED)
+    count = bisect_right(waiting, context.now_s, key=plan.compute_estimate_due_s)
+    if count < len(waiting):
+        yield Wake(plan.compute_estimate_due_s(waiting[count]))
+    for meter in list_meter_days(context.view, plan, owners) if count else ():
+        for first_s, batch in list_early_estimates(meter, waiting[:count]):
+            due_s = plan.compute_estimate_due_s(first_s)
+            yield build_report(meter, first_s, batch, "estimate", due_s)
 
 
 def _compute_wait_end_s(state: StateReader, plan: DayPlan, owners: list[str], is_late: bool) -> int:
@@ -100,26 +135,33 @@ def _compute_wait_end_s(state: StateReader, plan: DayPlan, owners: list[str], is
     deadline_s = plan.readings_deadline_s
     if is_late:
         return compute_estimates_due_s(state, plan, owners, deadline_s)
-    return 0 if any(_has_file(state, plan, owner) for owner in owners) else deadline_s
+    return 0 if any(list_file_owners(state, plan, owners)) else deadline_s
 
 
 def _list_reports(
-    view: LedgerView, plan: DayPlan, owners: list[str], *, is_late: bool
-) -> Iterator[Request]:
-    owners = [owner for owner in owners if is_late or _has_file(view, plan, owner)]
-    for meter in list_meter_days(view, plan, owners):
+    state: StateReader, plan: DayPlan, owners: list[str], is_late: bool, is_early: bool
+) -> list[Request]:
+    list_batches = list_deadline_batches if is_early else MeterDay.list_late_batches
+    reporting = owners if is_late else list_file_owners(state, plan, owners)
+    reports = []
+    for meter in list_meter_days(state, plan, reporting):
         if (file := meter.find_billed_file()) is not None and not meter.awaits_witness():
-            if not _is_reported(meter, file):
+            if not meter.is_reported(file):
                 batch = meter.build_file_batch(file)
-                yield build_report(meter, plan.day.start_s, batch, "report", None)
+                reports.append(build_report(meter, plan.day.start_s, batch, "report", None))
         elif is_late:
-            for first_s, batch in meter.list_late_batches():
-                yield build_report(meter, first_s, batch, "estimate", plan.readings_deadline_s)
+            reports += [
+                build_report(meter, first_s, batch, "estimate", plan.readings_deadline_s)
+                for first_s, batch in list_batches(meter)
+            ]
+    return reports
 
 
 def list_missing_readings(context: Context) -> Iterator[OverdueWork]:
     """Yield the meters that are late with their readings, before estimates replace them."""
     for plan in list_plans(context.view, context.market):
+        if _estimates_early(context.view, plan):  # No work waits for a silent device.
+            continue
         # Daily files normally take a day or two, so they count as late from half the period.
         files_due_s = plan.day.end_s + plan.timetable.readings_s // 2
         if waits_for_files(get_day_terms(context.view, plan)):
@@ -145,16 +187,3 @@ def list_meters(view: LedgerView, plan: DayPlan) -> Iterator[MeterDay]:
 def list_owners(view: LedgerView) -> list[str]:
     """Return the members that have a list of meters."""
     return [owner_of(key) for key in view.keys("metering/")]
-
-
-def _has_file(state: StateReader, plan: DayPlan, owner: str) -> bool:
-    return state.get(energy_key(owner, plan.market.market, plan.day.day), DayEnergy) is not None
-
-
-def _is_reported(meter: MeterDay, file: DayFile) -> bool:
-    # A file is reported for the whole day at once, so the last slot shows whether that was done.
-    return any(
-        reading.sender != meter.meter and reading.version >= compute_file_version(file)
-        for namespace in (BILLED, UNBILLED)
-        for reading in meter.list_readings(namespace, meter.plan.starts[-1])
-    )

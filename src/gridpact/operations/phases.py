@@ -19,7 +19,12 @@ from gridpact.ledger.rules.timetable import (
 )
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.operations.duty import Context, Request, Step, Wake
-from gridpact.operations.metering import has_all_readings, is_unreported, list_owners
+from gridpact.operations.metering import (
+    has_all_readings,
+    has_unreported_files,
+    is_unreported,
+    list_owners,
+)
 from gridpact.operations.view import LedgerView
 
 SETTLED_SLOTS_MAX = 100
@@ -58,6 +63,8 @@ def move_phases(context: Context) -> Iterator[Step]:
         for phase in sorted(phases, key=lambda phase: phase.starts[0]):
             if phase.due_s > now_s:
                 yield Wake(phase.due_s)
+                continue
+            if phase.phase == Phase.FINAL and has_unreported_files(view, plan):
                 continue
             yield _request_phase(view, plan, phase)
             if follower := _find_follower(plan, phase, now_s):

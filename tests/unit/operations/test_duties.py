@@ -156,11 +156,11 @@ def test_values_of_a_point_that_the_member_does_not_hold_are_not_reported(folder
     assert read_billed(folder, "m1", at(1)) is None
 
 
-def test_silent_devices_are_named_and_their_day_still_becomes_final(tmp_path):
+def test_silent_devices_make_nothing_overdue_and_their_day_becomes_final(tmp_path):
     folder = found(tmp_path, "auction", "--term", "readings=devices", "--term", "wait=12h").folder
     advance(folder, at(2, 11))
-    late = {item.responsible for item in read_overdue_work(folder)}
-    assert late == {"m1-meter1", "m2-meter1", "m3-meter1"}
+    assert read_overdue_work(folder) == []
+    assert read_phase(folder, at(1)) == Phase.SETTLED
     advance(folder, at(2, 12))
     assert read_phase(folder, at(1)) == Phase.FINAL
 

@@ -14,6 +14,7 @@ from gridpact.core.model import Phase, Quality, Reading, SlotReadings, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.checks import read_check
 from gridpact.ledger.days.day_files import DayFile, find_reference_points, read_day_file, sum_points
+from gridpact.ledger.days.overrides import is_device_overridden
 from gridpact.ledger.days.types import MarkedPoint
 from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
@@ -49,6 +50,13 @@ class MeterDay(NamedTuple):
         """Whether the day's terms bill the office's files, and not the meter's own readings."""
         return get_day_terms(self.state, self.plan).readings == ReadingSource.METERING_OPERATOR
 
+    @property
+    def is_overridden(self) -> bool:
+        """Whether the office has replaced the member's devices by a file that is complete."""
+        member = (self.state, self.plan.market.market, self.owner, self.plan.day.day)
+        file = read_day_file(*member) if is_device_overridden(*member) else None
+        return file is not None and file.is_complete
+
     def list_readings(self, namespace: str, start_s: int) -> list[Reading]:
         """Return the meter's billed or unbilled readings of a slot."""
         key = position_key(namespace, self.owner, self.plan.market.market, start_s)
@@ -65,12 +73,21 @@ class MeterDay(NamedTuple):
         file = read_day_file(self.state, self.plan.market.market, self.owner, self.plan.day.day)
         if file is None or self.is_main:
             return file
-        return _EMPTY if self.bills_files else None
+        return _EMPTY if self.bills_files or self.is_overridden else None
 
     def find_billed_file(self) -> DayFile | None:
-        """Return the imported readings if they are complete and the terms bill them."""
-        file = self.read_file() if self.bills_files else None
+        """Return the imported readings if they are complete, and are to be billed."""
+        file = self.read_file() if self.bills_files or self.is_overridden else None
         return file if file is not None and file.is_complete else None
+
+    def is_reported(self, file: DayFile) -> bool:
+        """Return whether the slots have the readings of a complete file."""
+        # A file is reported for the whole day at once, so the last slot shows whether it was.
+        return any(
+            reading.sender != self.meter and reading.version >= compute_file_version(file)
+            for namespace in (BILLED, UNBILLED)
+            for reading in self.list_readings(namespace, self.plan.starts[-1])
+        )
 
     def awaits_witness(self) -> bool:
         """Return whether there is a witness, and the member's readings are not accepted yet."""
@@ -91,7 +108,11 @@ class MeterDay(NamedTuple):
 
     def list_estimates(self) -> list[tuple[int, BatchPayload]]:
         """Return the first slot's start and the estimates for each run of slots without reading."""
-        if not (gaps := set(self.list_gaps())):
+        return self.build_estimates(self.list_gaps())
+
+    def build_estimates(self, starts: list[int]) -> list[tuple[int, BatchPayload]]:
+        """Return the first slot's start and the estimates for each run of the given slots."""
+        if not (gaps := set(starts)):
             return []
         file = self.read_file()
         version = 1 if file is None else compute_file_version(file) - 1

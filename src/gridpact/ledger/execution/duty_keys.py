@@ -19,17 +19,22 @@ from gridpact.ledger.certificates.devices import devices_by_owner
 from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zones import certified_market
 from gridpact.ledger.days.closure import has_day_ended
-from gridpact.ledger.days.derived_readings import compute_estimates_due_s, list_meter_days
+from gridpact.ledger.days.derived_readings import MeterDay, compute_estimates_due_s, list_meter_days
+from gridpact.ledger.days.device_gaps import (
+    awaits_files,
+    list_deadline_batches,
+    list_early_estimates,
+)
 from gridpact.ledger.days.trading import has_estimated_output
 from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.policy.moves import is_agreed_successor
-from gridpact.ledger.rules.interfaces import Rules
+from gridpact.ledger.rules.interfaces import Rules, rules_version
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.schedule import DAY_MAX_S
 from gridpact.ledger.rules.seats import get_seats, separates_duties
 from gridpact.ledger.rules.terms import StateReader, get_terms_on, is_date
-from gridpact.ledger.rules.timetable import DayPlan, find_plan, schedule_key
+from gridpact.ledger.rules.timetable import DayPlan, estimates_early, find_plan, schedule_key
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,
@@ -66,6 +71,16 @@ class Submission(NamedTuple):
         """Return whether a market's phases follow a timetable."""
         return self.draft.entry(schedule_key(market)) is not None
 
+    def estimates_early(self, plan: DayPlan) -> bool:
+        """Return whether a day's silent devices are estimated before its readings deadline."""
+        version = rules_version(self.rules, self.draft)
+        return estimates_early(self.draft, plan.market.market, plan.day.start_s, version)
+
+    def awaits_files(self, plan: DayPlan) -> bool:
+        """Return whether a day's readings must stay open, because a file is not reported yet."""
+        owners = map(owner_of, self.draft.group("metering"))
+        return self.estimates_early(plan) and awaits_files(self.draft, plan, owners)
+
 
 def check_duty_key(sent: Submission, kind: int, body: Wire, payload: Wire | None) -> Verdict:
     """Check that a transaction is not one that its sender's duty key must not send.
@@ -100,6 +115,9 @@ def is_restricted(rules: Rules, state: StateReader, party: str) -> bool:
 
 def _is_timed_phase(sent: Submission, body: MovePhase, _: None) -> bool:
     """Return whether the timetable, or else a quorum of validators, decides on the phase."""
+    plan = sent.find_plan(body.market, body.first_start_s) if body.phase == Phase.FINAL else None
+    if plan is not None and sent.awaits_files(plan):
+        return False
     roles = sent.draft.require(party_key(sent.sender), Party).roles
     return sent.has_timetable(body.market) or not roles & Role.OPERATOR
 
@@ -122,18 +140,34 @@ def _is_day_of_terms(sent: Submission, body: SetDayTariff, _: None) -> bool:
 def _is_derived_batch(sent: Submission, body: ReportBatch, payload: BatchPayload) -> bool:
     """Return whether the batch is the office's complete file, or estimates that are due."""
     draft, plan = sent.draft, sent.find_plan(body.market, body.first_start_s)
-    if plan is None or sent.time_s is None or plan.day.count(Phase.DELIVERED) < plan.day.slots:
+    if plan is None or sent.time_s is None:
         return False
     meters = list_meter_days(draft, plan, [body.owner])
     meter = next((meter for meter in meters if meter.meter == body.meter), None)
     if meter is None:
+        return False
+    is_early = sent.estimates_early(plan)
+    if is_early and _is_early_estimate(meter, body.first_start_s, payload, sent.time_s):
+        return True
+    if plan.day.count(Phase.DELIVERED) < plan.day.slots:
         return False
     file = meter.find_billed_file()
     if file is not None and not meter.awaits_witness():
         return (body.first_start_s, payload) == (plan.day.start_s, meter.build_file_batch(file))
     owners = map(owner_of, draft.group("metering"))
     is_due = sent.time_s >= compute_estimates_due_s(draft, plan, owners, sent.time_s)
-    return is_due and (body.first_start_s, payload) in meter.list_late_batches()
+    list_batches = list_deadline_batches if is_early else MeterDay.list_late_batches
+    return is_due and (body.first_start_s, payload) in list_batches(meter)
+
+
+def _is_early_estimate(meter: MeterDay, first_s: int, payload: BatchPayload, time_s: int) -> bool:
+    # Later slots may have become due since the duty planned the batch, so it need not name them.
+    waiting = meter.plan.list_waiting(Phase.METERED)
+    if first_s not in waiting:
+        return False
+    starts = waiting[waiting.index(first_s) :][: len(payload.readings)]
+    is_due = all(time_s >= meter.plan.compute_estimate_due_s(start_s) for start_s in starts)
+    return is_due and list_early_estimates(meter, starts) == [(first_s, payload)]
 
 
 def _is_due_carbon(sent: Submission, body: AllotMemberCarbon | AllotSlotCarbon, _: object) -> bool:
@@ -148,6 +182,8 @@ def _is_due_slot_carbon(sent: Submission, body: AllotSlotCarbon, _: None) -> boo
     """Return whether the totals are due, lie within one day, and use that day's intensities."""
     plan = sent.find_plan(body.market, body.first_start_s)
     if plan is None or plan.market.carbon is None or not _is_due_carbon(sent, body, None):
+        return False
+    if sent.time_s is not None and sent.awaits_files(plan):
         return False
     starts = plan.starts[plan.starts.index(body.first_start_s) :][: len(body.slots)]
     due_mg_per_kwh = list_import_mg_per_kwh(sent.draft, plan.market, plan.day.day, starts)

@@ -15,11 +15,13 @@ from gridpact.ledger.rules.interfaces import Call, Mechanism
 from gridpact.ledger.rules.keys import position_group
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import (
+    DEVICE_WAIT_MIN_S,
     DayPlan,
     Lapse,
     Schedule,
     TradingDay,
     compute_phase_due_s,
+    estimates_early,
     find_plan,
     lapse_key,
     schedule_key,
@@ -103,6 +105,14 @@ def _record_phase(call: Call, plan: DayPlan, phase: Phase, slots: int) -> None:
     for index in map(OPEN_PHASES.index, entered):
         reached[index] += slots
         moved_s[index] = call.time_s
+    first_s = plan.starts[plan.day.count(phase)]
+    if (
+        phase == Phase.DELIVERED
+        and call.time_s + DEVICE_WAIT_MIN_S > plan.compute_estimate_due_s(first_s)
+        and estimates_early(call.draft, market.market, first_s, call.draft.rules_version)
+    ):
+        # Devices were rejected until now, and need time to send what they have stored.
+        moved_s[len(OPEN_PHASES) :] = first_s, call.time_s
     moved = msgspec.structs.replace(plan.day, reached=reached, moved_s=moved_s)
     schedule = call.draft.require(schedule_key(market.market), Schedule)
     days = [moved if day.day == moved.day else day for day in schedule.days]

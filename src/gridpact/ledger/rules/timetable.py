@@ -12,15 +12,27 @@ from dataclasses import dataclass
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire
 from gridpact.core.model import OPEN_PHASES, Clock, Phase, SlotCarbon
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.grid_limits import awaits_grid_check
 from gridpact.ledger.rules.keys import CLOCK, slot_carbon_key
-from gridpact.ledger.rules.terms import StateReader, TermsHistory, Timetable, terms_key
+from gridpact.ledger.rules.terms import (
+    ReadingSource,
+    StateReader,
+    TermsHistory,
+    Timetable,
+    terms_key,
+)
 from gridpact.ledger.rules.transactions import MovePhase
 
 CARBON_WAIT_S = SECONDS_PER_DAY
 """Time for which a day without its carbon allocation is kept from becoming final."""
+EARLY_ESTIMATES_SINCE = 10
+"""First version of the rules that estimates a silent device before the readings deadline."""
+DEVICE_WAIT_S = SECONDS_PER_HOUR
+"""Time after a slot's end for which its settlement waits for the devices."""
+DEVICE_WAIT_MIN_S = DEVICE_WAIT_S // 2
+"""Part of that time that devices keep if the slot is marked as delivered late."""
 
 
 class TradingDay(Wire, frozen=True):
@@ -36,6 +48,7 @@ class TradingDay(Wire, frozen=True):
     """For each of `OPEN_PHASES`, the header time at which a slot last entered it; 0 before.
 
     With grid limits, the time of the day's tariff stands for that of `open` until the day opens.
+    Two more times follow on a day with a `late_delivery`, because the entry cannot gain a field.
     """
 
     def count(self, phase: Phase) -> int:
@@ -45,6 +58,12 @@ class TradingDay(Wire, frozen=True):
     def get_moved_s(self, phase: Phase) -> int:
         """Return the header time at which a slot last entered a phase; 0 before."""
         return self.moved_s[OPEN_PHASES.index(phase)]
+
+    @property
+    def late_delivery(self) -> tuple[int, int]:
+        """The first slot's start and the header time of the latest late `delivered`, or zeros."""
+        first_start_s, time_s = self.moved_s[len(OPEN_PHASES) :] or (0, 0)
+        return first_start_s, time_s
 
 
 class Schedule(Wire, frozen=True):
@@ -139,6 +158,12 @@ class DayPlan:
         is_last = start_s == self.starts[-1]
         return self.day.end_s if is_last else start_s + self.market.slot_length_s
 
+    def compute_estimate_due_s(self, start_s: int) -> int:
+        """Return the time from which a delivered slot's silent devices are estimated early."""
+        due_s = self.compute_due_s(Phase.DELIVERED, start_s) + DEVICE_WAIT_S
+        late_from_s, delivered_s = self.day.late_delivery
+        return max(due_s, delivered_s + DEVICE_WAIT_MIN_S) if start_s >= late_from_s else due_s
+
     def moves_whole_day(self, phase: Phase) -> bool:
         """Return whether all slots of the day must enter a phase together."""
         at_gate = phase in {Phase.CLOSED, Phase.CLEARED}
@@ -193,6 +218,16 @@ def find_plan(state: StateReader, market: Market, start_s: int) -> DayPlan | Non
         return None
     plan = DayPlan(market, day, timetable)
     return plan if start_s in plan.starts else None
+
+
+def estimates_early(state: StateReader, market: str, start_s: int, rules_version: int) -> bool:
+    """Return whether a slot's silent devices are estimated before the readings deadline."""
+    history = state.get(terms_key(market), TermsHistory)
+    return (
+        rules_version >= EARLY_ESTIMATES_SINCE
+        and history is not None
+        and history.at(start_s).readings == ReadingSource.DEVICES
+    )
 
 
 def find_next_tariff(state: StateReader, market: str) -> tuple[int, int] | None:
