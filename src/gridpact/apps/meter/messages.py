@@ -7,13 +7,15 @@ Each number has a path: the segments of its topic or address, followed by its JS
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal, InvalidOperation
-from typing import Annotated, Literal, NamedTuple
+from typing import Annotated, Literal
 
 import msgspec
 from msgspec import Meta
 
+from gridpact.apps.meter.presets import DEVICE_TYPES, DeviceType
 from gridpact.apps.meter.registers import MILLIWH_PER_WH
 from gridpact.apps.meter.slots import Register
 from gridpact.core.errors import InputError, Problem
@@ -24,48 +26,17 @@ MILLIWH = {"Wh": MILLIWH_PER_WH, "kWh": 1000 * MILLIWH_PER_WH, "MWh": 10**6 * MI
 MAX_MILLIWH = 10**6 * MILLIWH["MWh"]
 MAX_JSON_BYTES = 2**20
 _MAX_TIME_S = 2**40
-PathSuffix = Annotated[str, Meta(min_length=1, max_length=200)]
-
-
-class DeviceType(NamedTuple):
-    """The register names used by one type of device."""
-
-    device: str
-    unit: str
-    imports: tuple[str, ...]
-    exports: tuple[str, ...]
-
-
-DEVICE_TYPES = (
-    DeviceType("Tasmota", "kWh", ("E_in",), ("E_out",)),
-    DeviceType("Tasmota", "kWh", ("Total_in",), ("Total_out",)),
-    DeviceType("HomeWizard", "kWh", ("total_power_import_kwh",), ("total_power_export_kwh",)),
-    DeviceType("HomeWizard", "kWh", ("energy_import_kwh",), ("energy_export_kwh",)),
-    DeviceType(
-        "HomeWizard",
-        "kWh",
-        ("total_power_import_t1_kwh", "total_power_import_t2_kwh"),
-        ("total_power_export_t1_kwh", "total_power_export_t2_kwh"),
-    ),
-    DeviceType("Shelly", "Wh", ("total_act",), ("total_act_ret",)),
-    DeviceType("Shelly", "Wh", ("total_act_energy",), ("total_act_ret_energy",)),
-    DeviceType("Shelly", "Wh", ("emeters/*/total",), ("emeters/*/total_returned",)),
-    DeviceType("Shelly", "Wh", ("emeter/*/total",), ("emeter/*/total_returned",)),
-    DeviceType(
-        "DSMR-reader",
-        "kWh",
-        ("electricity_delivered_1", "electricity_delivered_2"),
-        ("electricity_returned_1", "electricity_returned_2"),
-    ),
-    DeviceType(
-        "ESPHome",
-        "kWh",
-        ("energy_consumed_tariff_1/state", "energy_consumed_tariff_2/state"),
-        ("energy_produced_tariff_1/state", "energy_produced_tariff_2/state"),
-    ),
-    DeviceType("Tasmota", "kWh", ("ENERGY/Total",), ("ENERGY/ExportActive",)),
+_MAX_PATH_CHARS = 200
+_MAX_CANDIDATES = 200
+_MAX_CANDIDATES_SHOWN = 16
+# These patterns only decide when to ask and what to list first; they never choose a register.
+_EXPORT_WORDS = "_out|export|return|produc|supply|feed|einspeis|liefer|2.8.0"
+_EXPORT_LIKE = re.compile(f"({_EXPORT_WORDS})[^/]*(/state|/\\d)?$", re.IGNORECASE)
+_ENERGY_LIKE = re.compile(
+    f"({_EXPORT_WORDS}|_in|import|total|energ|wh|bezug|1.8.0)[^/]*(/state|/\\d)?$", re.IGNORECASE
 )
-"""Known device types; the first one that matches a device's messages is used."""
+_LATER_TARIFF = re.compile("(tariff_|port_t)[34]")
+PathSuffix = Annotated[str, Meta(min_length=1, max_length=_MAX_PATH_CHARS)]
 
 
 class RegisterNames(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -81,8 +52,25 @@ class RegisterNames(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_
     """Number with the time of the readings in Unix seconds, named like a register. Without it, a
     reading is dated when it arrives."""
 
+    def excludes(self, register: Register) -> bool:
+        """Return whether registers are named, and this one is not among them."""
+        names = self.import_ if register.direction is Direction.IMPORT else self.export
+        path = tuple(register.name.split("/"))
+        is_named = any(_ends_with(path, name.split("/")) for name in names)
+        return bool(self.import_ or self.export) and not is_named
 
-class TimedReadings(dict[Register, int]):
+
+class DeviceReadings(dict[Register, int]):
+    """The registers in one message, with any doubt about their meaning."""
+
+    is_doubtful = False
+    question = ""
+    """Request to name the registers; empty until the device has sent all its values once."""
+    warning = ""
+    """The same request for a store that already tracks the doubtful registers."""
+
+
+class TimedReadings(DeviceReadings):
     """The readings of a device that dates its messages."""
 
     def __init__(self, readings: Mapping[Register, int], at_ms: int | None) -> None:
@@ -99,18 +87,43 @@ class RegisterFinder:
         self._devices = (configured,) if configured.imports or configured.exports else DEVICE_TYPES
         self._time = names.time
         self._paths: dict[str, tuple[str, ...]] = {}
+        self._registers: set[Register] = set()
+        self._candidates: dict[str, Decimal] = {}
+        """The first value of each path, so that the question does not change with each message."""
+        self._has_all_candidates = False
 
-    def find(self, message: bytes, origin: Sequence[str] = ()) -> dict[Register, int]:
+    def find(self, message: bytes, origin: Sequence[str] = ()) -> DeviceReadings:
         """Return the registers in a message, in thousandths of a Wh.
 
         Args:
             message: the raw message; anything other than a number or JSON has no registers.
-            place: path of the message's origin, such as the segments of its topic.
+            origin: path of the message's origin, such as the segments of its topic.
 
         Raises:
             InputError: a register name matches two numbers.
         """
         numbers = dict(_find_numbers(_parse_json(message), tuple(origin)))
+        self._collect_candidates(numbers)
+        readings = self._read_registers(numbers)
+        self._registers.update(readings)
+        doubt = self._find_doubt()
+        readings.is_doubtful = bool(doubt)
+        if self._has_all_candidates and (doubt or not self._registers):
+            request = self._format_request()
+            reason = doubt or "The messages contain no known register."
+            readings.question = (
+                f"{reason} Nothing is recorded until you name the registers. {request}"
+            )
+            if doubt:
+                confirmation = _format_names(self._devices[0])
+                readings.warning = (
+                    f"{doubt} The registers are still recorded as before. To confirm them, put "
+                    f"these lines into [source] and restart:\n{confirmation}\n"
+                    f"To change them: {request}"
+                )
+        return readings
+
+    def _read_registers(self, numbers: Mapping[tuple[str, ...], Decimal]) -> DeviceReadings:
         for device in self._devices:
             readings = {
                 Register(direction, "/".join(path)): milliwh
@@ -119,15 +132,63 @@ class RegisterFinder:
                     (Direction.EXPORT, device.exports),
                 )
                 for name in names
-                for path in self._match_paths(name, numbers)
+                for path in self._match_paths(name, numbers, allow_several=bool(device.doubt))
                 if (milliwh := to_milliwh(numbers[path], MILLIWH[device.unit])) is not None
             }
             if readings:
                 self._devices = (device,)  # never count both a total and its parts
                 if self._time is None:
-                    return readings
+                    return DeviceReadings(readings)
                 return TimedReadings(readings, self._find_time_ms(self._time, numbers))
-        return {}
+        return DeviceReadings()
+
+    def _collect_candidates(self, numbers: Mapping[tuple[str, ...], Decimal]) -> None:
+        for path, number in numbers.items():
+            name = "/".join(path)
+            # A device with one value per message has sent them all when the first one repeats.
+            self._has_all_candidates |= len(numbers) > 1 or name in self._candidates
+            is_nameable = number.is_finite() and 0 < len(name) <= _MAX_PATH_CHARS
+            if is_nameable and len(self._candidates) < _MAX_CANDIDATES:
+                self._candidates.setdefault(name, number)
+
+    def _find_doubt(self) -> str:
+        """Return why the preset in use may be wrong, or an empty string."""
+        device = self._devices[0]
+        if not self._registers or not device.device:
+            return ""
+        imports = sum(register.direction is Direction.IMPORT for register in self._registers)
+        if device.doubt and not (device.is_certain_alone and imports == 1):
+            return device.doubt
+        if not self._has_all_candidates:
+            return ""
+        # Scripts mix names freely, such as Pges with Total_out, or Total_in with Supply.
+        if not imports:
+            return "The import register has no known name."
+        has_more_tariffs = any(
+            value and _LATER_TARIFF.search(name) for name, value in self._candidates.items()
+        )
+        if has_more_tariffs and len(device.imports) > 1:
+            return "The meter counts more than two tariffs."
+        if imports == len(self._registers) and any(map(_EXPORT_LIKE.search, self._candidates)):
+            return "The device seems to count export under an unknown name."
+        return ""
+
+    def _format_request(self) -> str:
+        names = sorted(self._candidates, key=lambda name: not _ENERGY_LIKE.search(name))
+        lines = [
+            f"  {json.dumps(name)} is {self._candidates[name]:.12g}"
+            for name in names[:_MAX_CANDIDATES_SHOWN]
+        ]
+        if len(names) > len(lines):
+            lines.append(f"  and {len(names) - len(lines)} more")
+        unit = self._devices[0].unit if self._registers else "kWh"
+        return (
+            "Which of these values count the energy that you import from the grid, and which the "
+            "energy that you export to it?\n" + "\n".join(lines) + "\n"
+            "Put their paths and unit (Wh or kWh) into [source] and restart. Several paths are "
+            "added up, and * matches any key:\n"
+            + _format_names(DeviceType("", unit, ("PATH",), ("PATH",)))
+        )
 
     def _find_time_ms(self, name: str, numbers: Mapping[tuple[str, ...], Decimal]) -> int | None:
         times_s = [numbers[path] for path in self._match_paths(name, numbers)]
@@ -135,11 +196,13 @@ class RegisterFinder:
             return None
         return int(times_s[0] * MS_PER_S)
 
-    def _match_paths(self, name: str, numbers: Iterable[tuple[str, ...]]) -> list[tuple[str, ...]]:
-        """Return the paths that end with a name; only a name with `*` may match several."""
+    def _match_paths(
+        self, name: str, numbers: Iterable[tuple[str, ...]], *, allow_several: bool = False
+    ) -> list[tuple[str, ...]]:
+        """Return the paths that end with a name; normally only one with `*` may match several."""
         parts = name.split("/")
         paths = [path for path in numbers if _ends_with(path, parts)]
-        if "*" not in parts:
+        if "*" not in parts and not allow_several:
             for path in paths:
                 if self._paths.setdefault(name, path) != path:
                     both = " and ".join("/".join(match) for match in (self._paths[name], path))
@@ -147,6 +210,12 @@ class RegisterFinder:
                     keys = "time" if name == self._time else "import, export"
                     raise InputError([Problem(f"[source] {keys}", text)])
         return paths
+
+
+def _format_names(device: DeviceType) -> str:
+    """Return the lines of `[source]` that name a device's registers."""
+    values = {"import": device.imports, "export": device.exports, "unit": device.unit}
+    return "\n".join(f"  {key} = {json.dumps(value)}" for key, value in values.items())
 
 
 def to_milliwh(number: Decimal, unit_milliwh: int) -> int | None:

@@ -15,7 +15,9 @@ def sum_registers(messages, **names):
     finder, registers = RegisterFinder(RegisterNames(**names)), {}
     for topic, message in messages:
         data = message if isinstance(message, bytes) else json.dumps(message).encode()
-        registers |= finder.find(data, topic.split("/"))
+        readings = finder.find(data, topic.split("/"))
+        assert not readings.is_doubtful
+        registers |= readings
     sums = {}
     for register, milliwh in registers.items():
         sums[register.direction.value] = sums.get(register.direction.value, 0) + milliwh / 1000
@@ -45,7 +47,7 @@ PHASE = {"power": 100.5, "total": 1000.4, "total_returned": 20}
             [("shelly/status/emdata:0", {"id": 0, "total_act": 1234.56, "total_act_ret": 7})],
             {"import": 1234.56, "export": 7},
         ),
-        ([("", {"emeters": [PHASE, PHASE, PHASE]})], {"import": 3001.2, "export": 60}),
+        ([("", {"emeters": [PHASE]})], {"import": 1000.4, "export": 20}),
         (
             [
                 ("dsmr/reading/electricity_returned_1", b"0.5"),
@@ -81,3 +83,25 @@ def test_ambiguous_register_name_is_rejected():
     messages = [("tele/plug/SENSOR", {"E_in": 1}), ("tele/meter/SENSOR", {"E_in": 1})]
     with pytest.raises(InputError, match="'E_in' matches both tele/plug/SENSOR/E_in and tele/"):
         sum_registers(messages)
+
+
+@pytest.mark.parametrize(
+    ("other", "is_doubtful"),
+    [
+        ("energy_produced_tariff_1", False),
+        ("energy_returned_tariff_1", True),
+        ("energy_consumed_tariff_3", True),
+    ],
+)
+def test_single_values_are_judged_once_the_device_has_sent_them_all(other, is_doubtful):
+    finder = RegisterFinder(RegisterNames())
+    names = ["energy_consumed_tariff_1", other] * 2
+    doubts = [finder.find(b"5", ["p1", name, "state"]).is_doubtful for name in names]
+    assert doubts == [False, False, is_doubtful, is_doubtful]
+
+
+def test_the_question_lists_energy_first_and_stays_short():
+    message = {f"sensor{index}": index for index in range(100)} | {"Bezug": 7}
+    question = RegisterFinder(RegisterNames()).find(json.dumps(message).encode()).question
+    assert '"Bezug"' in question
+    assert len(question.splitlines()) < 25

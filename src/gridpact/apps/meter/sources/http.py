@@ -12,7 +12,7 @@ from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
-from gridpact.apps.meter.sources.source import SourceError
+from gridpact.apps.meter.sources.source import NoReading, SourceError
 from gridpact.core.tls import create_tls_context, explain_certificate_error
 
 TIMEOUT_S = 10.0
@@ -38,12 +38,12 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
                         response = await client.get(self.url)
                     response.raise_for_status()
                     registers = finder.find(response.content)
-                    if not registers:
+                    if not registers and not registers.question:
                         raise SourceError(
                             f"The response of {self.url} contains no known register. "
                             "Name the registers with `import` and `export` in [source]"
                         )
-                    yield registers
+                    yield registers or NoReading(registers.question, is_fault=True)
                     await asyncio.sleep(self.every_s)
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             reason = explain_certificate_error(error) or str(error) or type(error).__name__
