@@ -15,7 +15,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from gridpact.community.office import Office
+    from gridpact.community.views.readings.devices.silence import SilentMeter
     from gridpact.community.views.snapshot import Snapshot
+
+_NAMED_METERS_MAX = 3
 
 
 def status(command: typer.Context, folder: Folder, as_json: Json = False) -> None:
@@ -25,23 +28,36 @@ def status(command: typer.Context, folder: Folder, as_json: Json = False) -> Non
     """
     from gridpact.community.views.backups.office_copy import describe_copy, read_status
     from gridpact.community.views.questions import list_questions
+    from gridpact.community.views.readings.devices.silence import find_silent_meters
     from gridpact.community.views.snapshot import CommunitySource
     from gridpact.core.text.amounts import counted
 
     output, snapshot = JsonOutput(command, as_json), CommunitySource(folder).read()
-    office, questions = snapshot.office, []
+    office, questions, silent = snapshot.office, [], []
     typer.echo(f"{office.settings.name}: {counted(len(snapshot.members), 'member')}")
     if (copy := read_status(folder)) is not None and copy.is_retired:
         # All other advice would be for an office that must do nothing any more.
         typer.echo("\n".join(describe_copy(folder)))
     else:
         _print_state(snapshot)
-        for line in _describe_periods(snapshot):
+        silent = find_silent_meters(office, snapshot.members)
+        for line in (*_describe_silent(silent), *_describe_periods(snapshot)):
             typer.echo(line)
         # The questions come last, where a long list of open amounts cannot hide them.
         for question in (questions := list_questions(office)):
             typer.echo(f"! {question.finding}")
-    output.print(questions=[{"id": q.id, "finding": q.finding.to_json()} for q in questions])
+    output.print(
+        questions=[{"id": q.id, "finding": q.finding.to_json()} for q in questions],
+        silent_meters=[meter._asdict() for meter in silent],
+    )
+
+
+def _describe_silent(meters: list[SilentMeter]) -> Iterator[str]:
+    """Name the first few meters, and count the others."""
+    for meter in meters[:_NAMED_METERS_MAX]:
+        yield f"! meter of {meter.name}: {meter.describe()}"
+    if count := len(meters[_NAMED_METERS_MAX:]):
+        yield f"  and {count} more; `--json` and the page Readings list them all"
 
 
 def _print_state(snapshot: Snapshot) -> None:

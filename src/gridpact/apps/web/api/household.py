@@ -18,6 +18,7 @@ from gridpact.apps.web.data.outlook import build_outlook
 from gridpact.apps.web.framework.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.framework.site import Part, Site
+from gridpact.apps.web.member.devices import check_silence
 from gridpact.community.actions.trading.battery_reports import report_battery
 from gridpact.community.views.energy.types import Totals
 
@@ -37,6 +38,8 @@ class DayEnergy(msgspec.Struct):
     """Part of the import that came from neighbours; null without import."""
     saved: float
     """Saving before fees against the retail price and the feed-in tariff, in currency units."""
+    is_estimated: bool
+    """Whether some readings are estimated or provisional. A missing one may count as zero."""
 
 
 class Rate(msgspec.Struct):
@@ -70,6 +73,8 @@ class Household(Outlook, frozen=True, kw_only=True):
     """The last settled day before today, with the same keys."""
     forecast: list[Rate]
     """The next 24 hours; empty with fewer than three recent days of readings."""
+    silent_since: datetime | None
+    """Start of the missing readings if the member's billed device is silent; otherwise null."""
 
 
 class Charge(msgspec.Struct, forbid_unknown_fields=True):
@@ -90,6 +95,7 @@ def read_household(request: WebRequest) -> Household:
     expected = forecast(context.folder, now, member)
     rates = [_build_rate(hour, now) for hour in expected.hours] if expected else []
     best = [_build_rate(hour, now) for hour in expected.best] if expected else []
+    meter = check_silence(context, member)
     return Household(
         **msgspec.structs.asdict(outlook),
         now=outlook.find_setpoints(outlook.time.timestamp()),
@@ -100,6 +106,7 @@ def read_household(request: WebRequest) -> Household:
         today=_build_day(context, member, now.date(), today) if today else None,
         latest=_build_day(context, member, *days.popitem()) if days else None,
         forecast=rates,
+        silent_since=meter.since if meter and meter.state != "zero" else None,
     )
 
 
@@ -167,6 +174,7 @@ def _build_day(context: RequestContext, member: str, day: date, totals: Totals) 
         totals.sold_wh / 1000,
         None if share is None else round(100 * share, 1),
         round(saved, 2),
+        bool(totals.estimated_days),
     )
 
 

@@ -23,6 +23,7 @@ from gridpact.community.trading.connections import name_meter
 from gridpact.community.trading.meters import plan_meter_key
 from gridpact.community.views.readings.devices import comparison
 from gridpact.community.views.readings.devices.questions import describe_differences, find_answer
+from gridpact.community.views.readings.devices.silence import SilentMeter, find_silent_meters
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SEED_BYTES
@@ -57,6 +58,15 @@ def check_device(context: RequestContext) -> DeviceCheck | None:
     answer = find_answer(context.folder.path, member, result.lasting) if result.lasting else None
     days = sorted(result.days, key=lambda day: day.day, reverse=True)
     return DeviceCheck(days, describe_differences(result.lasting), answer.day if answer else None)
+
+
+def check_silence(context: RequestContext, member: str) -> SilentMeter | None:
+    """Return what is wrong with a member's billed device, if anything is."""
+    if context.folder.community is None or not context.folder.has_market:
+        return None
+    snapshot = context.community.read()
+    people = [person for person in snapshot.members if person.id == member]
+    return next(iter(find_silent_meters(snapshot.office, people)), None)
 
 
 @lru_cache(maxsize=1)
@@ -134,5 +144,6 @@ def _render_page(request: WebRequest, form: Form) -> Response[str]:
         has_device=registry is not None and registry.has_device(context.member),
         is_local=is_local(context.address),
         check=check_device(context),
+        meter=check_silence(context, context.member),
         rule=comparison,
     )

@@ -128,7 +128,11 @@ class EnergyReader:
         if slots:
             slot = slots[-1]
             length_s = slot.end_s - slot.start_s
-            if now.timestamp() <= slot.end_s + LIVE_SLOTS * length_s:
+            # An estimate without energy only stands in for a missing reading.
+            is_missing = slot.quality is SlotQuality.ESTIMATED and not (
+                slot.import_wh or slot.export_wh
+            )
+            if not is_missing and now.timestamp() <= slot.end_s + LIVE_SLOTS * length_s:
                 end = datetime.fromtimestamp(slot.end_s, now.tzinfo)
                 prices = self._compute_slot_prices(slot)
                 split = _split(sum_slots([slot]), day, length_s, prices)._replace(time=end)

@@ -21,7 +21,7 @@ from gridpact.apps.web.member.allowances import offers_allowances
 from gridpact.apps.web.member.best_time import find_best_time
 from gridpact.apps.web.member.certificates import offers_certificates
 from gridpact.apps.web.member.daily_bills import list_daily_bills
-from gridpact.apps.web.member.devices import check_device
+from gridpact.apps.web.member.devices import check_device, check_silence
 from gridpact.apps.web.member.energy import EnergyReader
 from gridpact.apps.web.member.grid_limits import summarize_grid_limits
 from gridpact.apps.web.member.invoices import InvoiceRow, list_rows
@@ -32,6 +32,7 @@ from gridpact.apps.web.member.supplier_form import handle_supplier_form
 from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.member.trading.supplier import find_supplier_terms
 from gridpact.community.views.members.meters import list_meters
+from gridpact.community.views.readings.devices.silence import bills_devices
 
 
 @get("/me", guards=MEMBERS_ONLY, sync_to_thread=True)
@@ -50,6 +51,8 @@ def show_overview(
     supply = open_reader(context) if context.folder.has_contracts else None
     money = context.community.read().money if person and not is_refresh else None
     rows = list_rows(context) if money else []
+    with context.folder.read_ledger() as ledger:
+        has_billed_device = person is not None and bills_devices(ledger, context.today)
     return render(
         request,
         "member/overview.html",
@@ -61,6 +64,8 @@ def show_overview(
         supply=supply,
         news=supply.list_news(context.translator) if supply else [],
         device=check_device(context) if person and not is_refresh else None,
+        meter=check_silence(context, context.member),
+        has_billed_device=has_billed_device,
         split=reader.read_split(),
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,

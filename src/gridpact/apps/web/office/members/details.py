@@ -30,6 +30,7 @@ from gridpact.community.views.books.labels import KINDS, STATES, name_row
 from gridpact.community.views.books.statements import compute_account_statements
 from gridpact.community.views.energy.types import Totals, add_totals, sum_by_month
 from gridpact.community.views.payments.finances import read_finances
+from gridpact.community.views.readings.devices.silence import find_silent_meters
 from gridpact.community.views.readings.eda import read_point_states
 from gridpact.core.text.translation import Energy, Message, Translator
 from gridpact.core.units import WH_PER_KWH
@@ -68,6 +69,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         "office/members/details.html",
         person=person,
         standing=standing,
+        silent=find_silent_meters(office, [person]),
         labels=LABELS,
         details=describe(format_details(member, standing.site)),
         points=[(holding, describe(format_point(member, holding))) for holding in member.points],

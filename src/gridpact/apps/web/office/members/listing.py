@@ -23,6 +23,7 @@ PAGE_ROWS = 25
 _FILTERS = {
     "": Message("All"),
     "overdue": Message("Overdue"),
+    "silent": Message("Check reader"),
     "missing": Message("Readings missing"),
     "pending": Message("Awaiting consent"),
     "solar": Message("With a plant"),

@@ -19,13 +19,15 @@ from gridpact.community.views.energy.types import Totals
 from gridpact.community.views.payments.finances import read_finances
 from gridpact.community.views.payments.open_amounts import OpenAmount
 from gridpact.community.views.readings.completeness import assess_days
+from gridpact.community.views.readings.devices.silence import find_silent_meters
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.core.text.translation import Message
 
-Status = Literal["overdue", "missing", "pending", "upcoming", "active", "former"]
+Status = Literal["overdue", "silent", "missing", "pending", "upcoming", "active", "former"]
 """Member statuses, in the order of the list."""
 _CHIPS: dict[Status, tuple[Message, str]] = {
     "overdue": (Message("Overdue"), "bad"),
+    "silent": (Message("Check reader"), "wait"),
     "missing": (Message("Readings missing"), "wait"),
     "pending": (Message("Awaiting consent"), "wait"),
     "upcoming": (Message("Starts later"), ""),
@@ -103,10 +105,13 @@ def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, MemberRowSt
         _find_first_gaps(snapshot, today),
         get_mode(snapshot.office).read_sites(snapshot.members),
     )
+    silent = {meter.member for meter in find_silent_meters(snapshot.office, snapshot.members)}
     can_debit, standings = bool(snapshot.office.settings.sender.creditor_id), []
     for person in snapshot.members:
         member, own, party = person.member, amounts[person.id], person.member.party
-        statuses = _list_statuses(member, own, today, has_gaps=person.id in gaps)
+        statuses = _list_statuses(
+            member, own, today, has_gaps=person.id in gaps, is_silent=person.id in silent
+        )
         action = Message("Open", context="verb"), f"{PATH}/{person.id}"
         if statuses[0] == "overdue":
             action = choose_next_step(own[0])
@@ -133,13 +138,14 @@ def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, MemberRowSt
 
 
 def _list_statuses(
-    member: Member, amounts: Sequence[OpenAmount], today: date, *, has_gaps: bool
+    member: Member, amounts: Sequence[OpenAmount], today: date, *, has_gaps: bool, is_silent: bool
 ) -> tuple[Status, ...]:
     is_pending = any(holding.state != "refused" for holding in member.outside)
     is_active = any(holding.first_day <= today <= holding.last_day for holding in member.holdings)
     is_upcoming = any(holding.first_day > today for holding in member.holdings)
     applies: dict[Status, bool] = {
         "overdue": any(amount.state == "overdue" for amount in amounts),
+        "silent": is_silent,
         "missing": has_gaps,
         "pending": is_pending,
         "upcoming": is_upcoming and not is_active,

@@ -29,6 +29,7 @@ from gridpact.community.trading.unconfirmed_days import (
 )
 from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
 from gridpact.community.views.readings.completeness import Meter, find_first_day
+from gridpact.community.views.readings.devices.silence import bills_devices, find_silent_meters
 from gridpact.core.text.translation import DayRange
 
 if TYPE_CHECKING:
@@ -103,6 +104,8 @@ def render_readings(request: WebRequest, form: Form) -> Response[str]:
         units=FORMAT_OPTIONS["unit"][1],
         differences=[path.name for path in _list_differences(office.folder)],
         overdue=_list_overdue(snapshot),
+        silent=find_silent_meters(office, snapshot.members),
+        bills_devices=bills_devices(office.view, today),
         witness=office.witness,
         unconfirmed=describe_unconfirmed(office, list_unconfirmed_days(office)),
         contradicted=[finding.message for finding in check_billed_days(office)],

@@ -17,8 +17,9 @@ from gridpact.community.trading.unconfirmed_days import (
 )
 from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
 from gridpact.community.views.readings.completeness import assess_days, find_first_day
+from gridpact.community.views.readings.devices.silence import find_silent_meters
 from gridpact.community.views.readings.eda import check_points
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_messages
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,6 +36,14 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     tasks = list(_list_gaps(snapshot, now.date())) if snapshot.members else []
     office = snapshot.office
     tasks += _list_witness_tasks(office)
+    if silent := find_silent_meters(office, snapshot.members):
+        title = Message(
+            "{count} meter reader needs attention",
+            "{count} meter readers need attention",
+            count=len(silent),
+        )
+        detail = join_messages(": ", silent[0].name, silent[0].describe())
+        tasks.append(Task(title, detail, Message("Show details"), f"{PATH}#silent", "meter"))
     days = list(filter(office.settings.bills_day, office.open_days()))
     for detail in get_mode(office).describe_unbilled_energy(snapshot.members, days):
         title = Message("Energy without a contract")
