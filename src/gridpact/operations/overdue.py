@@ -34,7 +34,12 @@ _Work = tuple[int, int]
 """A kind of transaction, with its phase if it moves one, and otherwise 0."""
 _FINAL: _Work = Kind.PHASE, Phase.FINAL
 _PREREQUISITES: dict[_Work, set[_Work]] = {
-    (Kind.READING_BATCH, 0): {(Kind.DAY_ENERGY, 0), (Kind.MARKED_DAY_ENERGY, 0), _FINAL},
+    (Kind.READING_BATCH, 0): {
+        (Kind.DAY_ENERGY, 0),
+        (Kind.MARKED_DAY_ENERGY, 0),
+        (Kind.OVERRIDE_DEVICES, 0),
+        _FINAL,
+    },
     _FINAL: {(Kind.PHASE, Phase.SETTLED), (Kind.SLOT_CARBON, 0), _FINAL},
     (Kind.ISSUE_CERTIFICATES, 0): {_FINAL, (Kind.ISSUE_CERTIFICATES, 0)},
     (Kind.ADVANCE_CYCLE, 0): {_FINAL, (Kind.ADVANCE_CYCLE, 0)},

@@ -124,6 +124,12 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
                 member=member,
                 day=date.fromisoformat(notice.day),
             )
+        case NoticeKind.REPLACED_READINGS:
+            return Message(
+                "The office's files replace readings of the device of {member}, first on {day}",
+                member=member,
+                day=date.fromisoformat(notice.day),
+            )
         case NoticeKind.FIRST_PRICES:
             return Message(
                 "The office has recorded the first prices without a vote. {prices}",

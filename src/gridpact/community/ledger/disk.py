@@ -42,6 +42,7 @@ MEMBER_DAYS = frozenset(
     (
         "energy",
         "marks",
+        "device-override",
         "member-day",
         "traded-day",
         "fulfilment",

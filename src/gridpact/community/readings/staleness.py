@@ -20,6 +20,7 @@ from gridpact.core.errors import Problem
 from gridpact.core.model import Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.days.overrides import DeviceOverride, OverrideDevices, override_key
 from gridpact.ledger.days.types import (
     DayEnergy,
     MarkedEnergy,
@@ -122,12 +123,15 @@ def simulate(office: Office, tasks: Iterable[Task]) -> tuple[TrialState, set[dat
 def try_task(context: DeferredContext, task: Task) -> Verdict:
     """Write the effect of a transaction to a draft, without signing or submitting it."""
     body, payload, draft = task.body, task.payload, context.draft
+    marks = None
     if isinstance(payload, MarkedEnergy):
         payload, marks = split_marks(payload)
-        if isinstance(body, ReportDay):  # in a market, a provisional value replaces no reading
-            draft.put(marks_key(body.participant, MARKET, body.day), marks)
-    if isinstance(body, ReportDay) and isinstance(payload, DayEnergy):
+    if isinstance(body, OverrideDevices):
+        draft.put(override_key(body.participant, MARKET, body.day), DeviceOverride(0))
+    elif isinstance(body, ReportDay) and isinstance(payload, DayEnergy):
         draft.put(energy_key(body.participant, MARKET, body.day), payload)
+        # In a market, a provisional value replaces no reading, and a final one does.
+        draft.put_or_delete(marks_key(body.participant, MARKET, body.day), marks)
     elif effect := context.rules.kinds[task.kind].effect:
         return effect(context, body, payload)
     return Verdict.ACCEPTED

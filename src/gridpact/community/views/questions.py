@@ -27,6 +27,10 @@ from gridpact.community.views.members.questions import (
 from gridpact.community.views.members.shared_ibans import ask_about_shared_ibans
 from gridpact.community.views.members.table_questions import ask_about_reversals
 from gridpact.community.views.readings.devices.questions import ask_about_devices
+from gridpact.community.views.readings.devices.replacement import (
+    ask_about_differences,
+    find_differences,
+)
 from gridpact.community.views.readings.questions import ask_about_totals, ask_about_unknown_messages
 from gridpact.core.text.translation import join_messages, verbatim
 
@@ -49,7 +53,7 @@ def list_questions(office: Office) -> list[Question]:
 
 
 def list_plain_questions(office: Office) -> list[Question]:
-    """Return the open questions whose only answer is `leave`, unless their cause is removed."""
+    """Return the open questions that `leave` answers, unless their cause is removed."""
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     questions = (
         *ask_about_reversals(office),
@@ -63,6 +67,7 @@ def list_plain_questions(office: Office) -> list[Question]:
         *ask_about_fuels(office, people),
         *ask_about_overlaps(office.folder, people),
         *ask_about_devices(office, people),
+        *ask_about_differences(office, find_differences(office, people)),
         *ask_about_totals(office, people),
         *ask_about_unknown_messages(office),
         *ask_about_shares(office, people),
@@ -96,6 +101,7 @@ def check_questions(office: Office, period: str) -> list[Finding]:
         *ask_about_fees(office),
         *ask_about_grid_prices(office),
         *ask_about_price_changes(office),
+        *ask_about_differences(office, find_differences(office, people)),
         *ask_about_totals(office, people),
     )
     # A replacement has the values of its period, and `check_facts` names those that differ.

@@ -7,6 +7,7 @@ from gridpact.ledger.accounts import member_keys
 from gridpact.ledger.billing import day_bills, ending, invoices
 from gridpact.ledger.days import memberships
 from gridpact.ledger.days.goods import GOODS_DAY, GoodsDay
+from gridpact.ledger.days.overrides import OVERRIDE, OVERRIDES_SINCE, DeviceOverride
 from gridpact.ledger.days.own_tariffs import ALLOCATED_LEAF
 from gridpact.ledger.days.pairs import PAIRED_DAY, PairedDay
 from gridpact.ledger.days.trading import DayPrices, TradedDay
@@ -21,7 +22,7 @@ from gridpact.ledger.days.types import (
     Membership,
 )
 from gridpact.ledger.kernel import Privacy
-from gridpact.ledger.oversight import notices
+from gridpact.ledger.oversight import device_overrides, notices
 from gridpact.ledger.rules.interfaces import KindRule
 from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot
 from gridpact.ledger.rules.transactions import Kind
@@ -38,6 +39,9 @@ DAY_KINDS: dict[int, KindRule] = {
     Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, notices.report_day_and_notify, since=5),
     Kind.MARKED_DAY_ENERGY: KindRule(
         Role.METERING_OPERATOR, notices.report_marked_day_and_notify, since=6
+    ),
+    Kind.OVERRIDE_DEVICES: KindRule(
+        Role.METERING_OPERATOR, device_overrides.override_devices, since=OVERRIDES_SINCE
     ),
     Kind.BILL_DAY: KindRule(
         Role.OPERATOR, day_bills.bill_day, effect=day_bills.apply_bill_day, rank=88, since=6
@@ -70,6 +74,7 @@ DAY_LEAVES = (
     Leaf("membership", Membership, Privacy.OWNED, of_slot, leave=remove_buyer),
     Leaf("energy", DayEnergy, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("marks", DayMarks, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf(OVERRIDE, DeviceOverride, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("member-day", MemberDay, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("day", CommunityDay, Privacy.PUBLIC),
     Leaf("traded-day", TradedDay, Privacy.OWNED, of_slot, keeps_open=TradedDay.is_needed),

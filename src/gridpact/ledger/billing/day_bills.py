@@ -55,7 +55,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.oversight.confirmations import find_provenance, record_provenance
-from gridpact.ledger.oversight.notices import note_billed_feed_in
+from gridpact.ledger.oversight.notices import note_billed_feed_in, note_override
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.fulfilment import FULFILMENT_SINCE
 from gridpact.ledger.rules.genesis import Market
@@ -133,6 +133,8 @@ def apply_bill_day(claimed: DeferredContext, body: BillDay, _: None) -> Verdict:
         follow_billed_day(claimed, body.market, body.day, counted)
         record_provenance(draft, body.period, provenance)
         note_billed_feed_in(claimed, body.market, body.day, divided.corrected)
+        for member in sorted(readings.overridden):
+            note_override(claimed, body.market, member, body.day)
     return verdict
 
 
@@ -247,9 +249,9 @@ def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
         # The totals include the salted hashes of the lines, so the result reveals no amount.
         [_read_daily_bills(draft, owner_of(key), day) for key in draft.group(f"bill/{day}")],
     )
-    # A day without trades of goods keeps the hash that it had under earlier rules.
+    # A day without trades of goods or overrides keeps the hash that it had under earlier rules.
     goods = [entry.content() for entry in map(draft.entry, goods_keys) if entry is not None]
-    return sha256(msgspec.msgpack.encode((*inputs, *goods)))
+    return sha256(msgspec.msgpack.encode((*inputs, *goods, *sorted(readings.overridden))))
 
 
 def _compute_billing(

@@ -10,6 +10,7 @@ from gridpact.ledger.certificates.keys import PLANT_DAY, SLOT_TRADES
 from gridpact.ledger.days.checks import CHECK
 from gridpact.ledger.days.goods import GOODS_DAY
 from gridpact.ledger.days.memberships import keeps_days
+from gridpact.ledger.days.overrides import OVERRIDE
 from gridpact.ledger.days.own_tariffs import allocated_key
 from gridpact.ledger.days.pairs import PAIRED_DAY
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
@@ -59,6 +60,7 @@ def apply_end(claimed: DeferredContext, body: EndDay, _: None) -> Verdict:
         "traded-day",
         "fulfilment",
         CHECK,
+        OVERRIDE,
         PAIRED_DAY,
         GOODS_DAY,
         SLOT_TRADES,

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide, floor_divide
+from gridpact.ledger.days.overrides import OVERRIDE
 from gridpact.ledger.days.records import read_by_member
 from gridpact.ledger.days.trading import BillableEnergy, DayPrices
 from gridpact.ledger.days.types import (
@@ -72,6 +73,8 @@ class DayReadings:
     """Whether the grid operator has allocated the day's shared energy."""
     grid_limits: dict[str, MemberLimits]
     """Limits of the members' connections. An allocation by the grid operator overrides them."""
+    overridden: frozenset[str] = frozenset()
+    """The members whose devices' readings the office has replaced by those in `points`."""
 
     @classmethod
     def read(cls, draft: Draft, market: str, prices: DayPrices) -> DayReadings:
@@ -112,7 +115,9 @@ class DayReadings:
         # Suppliers bill only what was not allocated, so capping an allocation would leave energy
         # for which nobody pays.
         limits = read_by_member(draft, "grid-limits", market, prices.day, MemberLimits)
-        return cls(prices, percents, points, versions, is_stated, {} if is_stated else limits)
+        limits = {} if is_stated else limits
+        overridden = frozenset(map(owner_of, draft.group(f"{OVERRIDE}/{market}/{prices.day}")))
+        return cls(prices, percents, points, versions, is_stated, limits, overridden)
 
     def takes_part(self, owner: str) -> bool:
         """Return whether a member shares energy on this day; without a membership it does."""
@@ -152,9 +157,10 @@ class DayReadings:
         points, latest = self.points.get(owner), settled
         if points is not None:
             is_estimate = any(self._is_estimate(point, slot) for point in points)
-            # A slot has a device's readings only if the terms bill them, so the file does not
-            # override these. It does override values that were taken from an earlier file.
-            if settled.estimated or not (settled.by_device or is_estimate):
+            # A slot has a device's readings only if the terms bill them, so a file overrides these
+            # only by the office's decision. It always overrides the values of an earlier file.
+            keeps_device = settled.by_device and owner not in self.overridden
+            if settled.estimated or not (keeps_device or is_estimate):
                 latest = settled._replace(
                     import_wh=sum(self._sum(point.taken_wh, slot) for point in points),
                     export_wh=sum(self._sum(point.given_wh, slot) for point in points),

@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
-from gridpact.core.codec import Wire
+from gridpact.core.codec import Quantity, Wire
+from gridpact.ledger.days.types import ReportDay
 from gridpact.ledger.rules.terms import StateReader
 
 OVERRIDE, OVERRIDES_SINCE = "device-override", 10
 """The namespace of the marks, and the first version of the rules that has it."""
 
 
+class OverrideDevices(ReportDay, frozen=True):
+    """Lets the stored readings of a member's day, with this version, replace its devices'."""
+
+
 class DeviceOverride(Wire, frozen=True):
     """The mark of a member's day on which the file's measured values replace the devices'."""
+
+    reported_version: Quantity
+    """The latest version of the readings of which the partners got a notice; 0 for none."""
 
 
 def override_key(owner: str, market: str, day: str) -> str:

@@ -11,7 +11,9 @@ from msgspec.structs import replace
 from gridpact.core.codec import tagged_hash
 from gridpact.core.model import Verdict
 from gridpact.core.units import INT64_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR, floor_divide
+from gridpact.ledger.days.checks import Status, read_check
 from gridpact.ledger.days.memberships import NO_MEMBERSHIP, apply_membership
+from gridpact.ledger.days.overrides import DeviceOverride, override_key
 from gridpact.ledger.days.readings import report_day, report_marked_day
 from gridpact.ledger.days.types import (
     DayEnergy,
@@ -23,6 +25,7 @@ from gridpact.ledger.days.types import (
     ReportDay,
     SetMembership,
     Share,
+    energy_key,
     member_day_key,
     membership_key,
 )
@@ -48,7 +51,7 @@ from gridpact.ledger.policy.office import get_limit_nano
 from gridpact.ledger.rules.interfaces import Call, DeferredContext, Rules, rules_version
 from gridpact.ledger.rules.seats import separates_duties
 from gridpact.ledger.rules.terms import StateReader
-from gridpact.ledger.rules.witness import OVERSIGHT_SINCE
+from gridpact.ledger.rules.witness import OVERSIGHT_SINCE, get_witness
 
 FIRST_TABLE_S = SECONDS_PER_HOUR
 """Time in which a large first member table is written, unless readings come earlier."""
@@ -251,7 +254,26 @@ def _note_readings(
         points = [point.point for point in payload.points if any(point.given_wh)]
         _note_feed_in(call, body.market, body.day, body.participant, points)
         _note_consumers(call.draft, body, payload)
+        note_override(call, body.market, body.participant, body.day)
     return verdict
+
+
+def note_override(context: Call | DeferredContext, market: str, member: str, day: str) -> None:
+    """Tell the partners once of each version of readings that replaces those of a device."""
+    draft, key = context.draft, override_key(member, market, day)
+    mark = draft.get(key, DeviceOverride)
+    if mark is None or not has_oversight(context.rules, draft):
+        return
+    # A witness has time to confirm the readings until they are billed, which is at a barrier.
+    if get_witness(draft) and (
+        isinstance(context, Call)
+        or read_check(draft, market, member, day).status == Status.CONFIRMED
+    ):
+        return
+    version = draft.require(energy_key(member, market, day), DayEnergy).version
+    if version != mark.reported_version:
+        draft.put(key, DeviceOverride(version))
+        NoticeBoard(context, market).add(NoticeKind.REPLACED_READINGS, member, day)
 
 
 def _note_consumers(draft: Draft, body: ReportDay, payload: DayEnergy | MarkedEnergy) -> None:

@@ -86,8 +86,9 @@ class NoticeKind(IntEnum):
     OWN_PRICE = 9
     NEW_HOLDER = 10
     CONTRACT_PRICE = 11
-    # Rules 10 have added the following one.
+    # Rules 10 have added the following ones.
     CHANGED_FUEL = 12
+    REPLACED_READINGS = 13
 
 
 class Notice(Wire, frozen=True):

@@ -152,3 +152,4 @@ class Kind(IntEnum):
     FUEL = 300
     INTENSITIES = 301
     OWN_PRICES = 302
+    OVERRIDE_DEVICES = 303

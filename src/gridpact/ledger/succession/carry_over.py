@@ -51,7 +51,7 @@ _COMMUNITY_NAMESPACES = PARTIES | {
     *("allowances", "allowance-corrections"),
     *("goods-orders", "goods-books", "goods-trades", "goods-turnover", "goods-day"),
     *("composite", "backing", "fuel", "intensities", "carbon-day", "corrected-carbon"),
-    *("own-prices", "own-price-day", "allocated-slots"),
+    *("own-prices", "own-price-day", "allocated-slots", "device-override"),
     *("grid-rules", "grid-limits", "grid-check"),
 }
 """Namespaces that mean the same in every market."""

@@ -11,6 +11,7 @@ from gridpact.ledger.accounts.erasures import ErasureRequest
 from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
 from gridpact.ledger.carbon.fuels import FUELS_SINCE
 from gridpact.ledger.days.checks import CHECK
+from gridpact.ledger.days.overrides import OVERRIDE, OVERRIDES_SINCE
 from gridpact.ledger.days.types import GRID_PRICES, GRID_PRICES_SINCE
 from gridpact.ledger.kernel import Document, Draft, Entry, Privacy
 from gridpact.ledger.kernel.archive import ArchivedEntry
@@ -49,6 +50,7 @@ _WHILE_PAUSED = frozenset((Kind.VOTE, Kind.CONFIRM_MOVE, Kind.CANCEL_MOVE))
 
 _NAMESPACES_SINCE = {
     GRID_PRICES: GRID_PRICES_SINCE,
+    OVERRIDE: OVERRIDES_SINCE,
     **dict.fromkeys(("fuel", "intensities", "carbon-day", "corrected-carbon"), FUELS_SINCE),
     **dict.fromkeys(("own-prices", "own-price-day", "allocated-slots"), OWN_PRICES_SINCE),
 }

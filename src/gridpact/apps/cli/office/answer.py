@@ -63,9 +63,11 @@ def _choose_action(question: str, reply: str, reason: str, amounts: list[str]) -
     from gridpact.community.actions.corrections.differences import AnswerDifferences
     from gridpact.community.actions.corrections.timeline import SetFirstDay
     from gridpact.community.actions.questions import LeaveAsItIs
+    from gridpact.community.actions.readings.device_replacement import ReplaceDeviceReadings
     from gridpact.community.database.answers import LEAVE
     from gridpact.community.facts.differences import BILL
     from gridpact.community.views.corrections.questions import CORRECTION, FIRST_DAY
+    from gridpact.community.views.readings.devices.replacement import QUESTION, REPLACE
 
     if (question, reply) == (CORRECTION, BILL):
         pairs = [text.rpartition("=") for text in amounts]
@@ -83,7 +85,11 @@ def _choose_action(question: str, reply: str, reason: str, amounts: list[str]) -
             text = f"{reply!r} is no day; write it like 2027-01-01"
             raise InputError([Problem(question, text)]) from None
         return SetFirstDay(question.removeprefix(FIRST_DAY), day)
+    topic = question.partition(":")[0]
+    if (topic, reply) == (QUESTION, REPLACE):
+        return ReplaceDeviceReadings(question)
     if reply != LEAVE:
-        choices = f"{BILL} or {LEAVE}" if question == CORRECTION else LEAVE
+        other = {CORRECTION: BILL, QUESTION: REPLACE}.get(topic)
+        choices = f"{other} or {LEAVE}" if other else LEAVE
         raise InputError([Problem(question, f"{reply!r} is no answer to this; write {choices}")])
     return AnswerDifferences(is_billed=False) if question == CORRECTION else LeaveAsItIs(question)

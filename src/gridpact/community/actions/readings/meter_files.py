@@ -52,6 +52,8 @@ class ImportReadings(Action[Import, list[Path]]):
     settings: Mapping[str, str] = field(default_factory=dict)
     """Format details that the files do not state, such as `{"unit": "wh"}`."""
     profiles: Sequence[FormatProfile] = ()
+    replace_devices: bool = False
+    """Whether the files replace the readings of members' devices, in a market that bills these."""
     name = "import"
     finishes_first = True
     title = Message("Importing readings")
@@ -59,11 +61,19 @@ class ImportReadings(Action[Import, list[Path]]):
     def plan(self, office: Office, today: date) -> Plan[Import]:
         """Compare the files with the ledger."""
         plan = import_of(
-            office, self.files, self.settings, estimates=self.estimate, mapped=self.profiles
+            office,
+            self.files,
+            self.settings,
+            estimates=self.estimate,
+            mapped=self.profiles,
+            replaces_devices=self.replace_devices,
         )
         require_past(plan, today, self.files)
         findings = check_import(office, plan)
-        digest = compute_digest((plan.digests, plan.days, plan.changes, *plan.intensities.days))
+        replaced = [item.days for item in plan.device_differences if self.replace_devices]
+        digest = compute_digest(
+            (plan.digests, plan.days, plan.changes, *plan.intensities.days, *replaced)
+        )
         return Plan(plan, findings, digest, needs_key=bool(plan.tasks))
 
     def apply(self, session: Session, preview: Import) -> ActionOutcome[list[Path]]:
@@ -75,6 +85,9 @@ class ImportReadings(Action[Import, list[Path]]):
             "Readings imported. {count} days are complete.",
             count=len(preview.settled),
         )
+        if preview.replaces_devices and preview.device_differences:
+            replaced = Message("The imported readings replace those of the devices.")
+            summary = join_messages(" ", summary, replaced)
         if preview.intensities.findings:
             signed = Message(
                 "Carbon intensities imported for {count} day.",

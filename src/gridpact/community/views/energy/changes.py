@@ -17,6 +17,7 @@ from gridpact.core.codec import decode, sha256
 from gridpact.core.model import BillLine, Phase, SlotState
 from gridpact.core.version import __version__
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.days.overrides import OverrideDevices
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import (
     BillDay,
@@ -38,7 +39,15 @@ from gridpact.node.storage.predecessors import list_predecessors
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.view import StoreView, read_ledger
 
-_DAY_BODIES = (ReportDay, SettleDay, SettleTimedDay, SettleGridDay, BillDay, EndDay)
+_DAY_BODIES = (
+    ReportDay,
+    OverrideDevices,
+    SettleDay,
+    SettleTimedDay,
+    SettleGridDay,
+    BillDay,
+    EndDay,
+)
 _DAY_KINDS = {kind for kind, rule in KINDS.items() if rule.body in _DAY_BODIES}
 _UNBILLED_DAYS = "unbilled"
 """Placeholder for all unbilled trading days, which a membership change affects immediately.

@@ -46,6 +46,7 @@ from gridpact.ledger.billing.line_details import list_slot_details
 from gridpact.ledger.billing.lines import add_refund, sum_energy_lines, sum_other_lines
 from gridpact.ledger.days.corrections import SlotShare, divide_day
 from gridpact.ledger.days.intervals import DayReadings, locate_slot, slot_wh
+from gridpact.ledger.days.overrides import override_key
 from gridpact.ledger.days.own_tariffs import allocated_key
 from gridpact.ledger.days.penalties import reassess_penalties
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
@@ -149,6 +150,7 @@ def _load_day(source: DaySource) -> Draft:
         keys.append(f"membership/{member}/{name}")
         kinds = "traded-day", "paired-day", "energy", "marks", "grid-limits", "fulfilment"
         keys.append(own_price_day_key(member, name, source.day))
+        keys.append(override_key(member, name, source.day))
         keys += (f"{kind}/{member}/{name}/{source.day}" for kind in kinds)
     keys += [calendar_key(name), *(slot_key(name, start_s) for start_s in source.slot_starts)]
     keys.append(allocated_key(name, source.day))

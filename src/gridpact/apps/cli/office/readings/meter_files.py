@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import sys
+from dataclasses import replace
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -18,6 +20,11 @@ from gridpact.apps.cli.office.commands import (
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.office.runner import Runner, Strict
 from gridpact.apps.cli.options import Json
+
+if TYPE_CHECKING:
+    from gridpact.community.actions.readings.imports.types import Import
+    from gridpact.community.actions.readings.meter_files import ImportReadings
+    from gridpact.community.actions.types import Plan
 
 
 def import_(
@@ -38,6 +45,8 @@ def import_(
 
     It first shows each member's energy beside the usual amount, and on a terminal asks about
     outliers. The same file twice changes nothing. A corrected file changes the days that differ.
+
+    If a market bills members' devices and they differ from the files, it asks which to bill.
 
     A community that accounts for carbon also takes a published series of the grid's intensity.
 
@@ -74,6 +83,9 @@ def import_(
         typer.echo(line)
     print_amounts(plan.comparison)
     runner.report(planned.findings)
+    if not dry_run:
+        action, planned = _ask_about_devices(runner, action, planned)
+        plan = planned.preview
     if plan.waits and not estimate:
         typer.echo(
             "import the missing readings, or add --estimate to estimate them from the previous week"
@@ -110,3 +122,28 @@ def import_(
         outliers=list(map(str, plan.comparison.outliers)),
         findings=runner.encode_findings(),
     )
+
+
+def _ask_about_devices(
+    runner: Runner, action: ImportReadings, planned: Plan[Import]
+) -> tuple[ImportReadings, Plan[Import]]:
+    """Return the import that replaces differing devices' readings, if a person chooses that."""
+    from gridpact.community.views.readings.devices.replacement import DIFFERS
+    from gridpact.core.errors import InputError
+
+    differs = any(finding.code == DIFFERS for finding in planned.findings)
+    if not (differs and sys.stdin.isatty() and sys.stderr.isatty()):
+        return action, planned
+    replacing = replace(action, replace_devices=True)
+    try:
+        other = replacing.plan(runner.office, runner.session.today)
+    except InputError as error:  # The files can still be stored under older rules.
+        typer.echo(f"! {error}")
+        return action, planned
+    typer.echo("With the files in place of the devices' readings:")
+    for finding in other.findings:
+        if finding not in planned.findings:
+            typer.echo(f"  {finding}")
+    if typer.confirm("Replace the devices' readings by the files?", err=True):
+        return replacing, other
+    return action, planned

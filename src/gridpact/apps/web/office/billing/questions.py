@@ -116,6 +116,11 @@ _REMEDIES = {
         Message("Show readings"),
         "/office/readings",
     ),
+    "device_readings_differ": (
+        Message("A billed device differs from the file"),
+        Message("Replace readings"),
+        "/office/questions/replace",
+    ),
     "gross_values": (
         Message("Does a plant have its own grid connection?"),
         Message("Show readings"),
@@ -191,6 +196,8 @@ def _build_task(question: Question) -> Task:
         path += f"?{urlencode({'tariff': finding.values['tariff']})}"
     elif finding.code == "transfer_diverted":
         path += f"/{finding.values['entry']}"
+    elif finding.code == "device_readings_differ":
+        path += f"?{urlencode({'question': question.id})}"
     elif finding.code == "share_not_repaid":
         path += f"?repay={question.member}#enter"
     elif question.member and path != "/office/readings":

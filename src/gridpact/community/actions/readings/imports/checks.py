@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from gridpact.community.actions.billing.changed_amounts import note_further_corrections
+from gridpact.community.actions.readings.imports.devices import check_differences, note_replacements
 from gridpact.community.actions.readings.imports.importer import differences_file
 from gridpact.community.actions.readings.imports.types import Import
 from gridpact.community.findings import Finding, Level, list_findings
@@ -18,6 +19,7 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
     """Return the findings on a planned import."""
     # A new file that replaces readings is an ordinary correction, which must not stop `--strict`.
     replacement_level = Level.CONFIRM if plan.repeats else Level.NOTE
+    devices = plan.device_differences
     return [
         *list_findings("unusual_amount", Level.CONFIRM, plan.comparison.outliers),
         *plan.shapes,
@@ -34,6 +36,11 @@ def check_import(office: Office, plan: Import) -> list[Finding]:
         *list_findings("incomplete_days", Level.WARNING, plan.skipped_days),
         *list_findings("marked_values", Level.WARNING, plan.quality),
         *list_findings("allocation_differs", Level.WARNING, [_describe_differences(office, plan)]),
+        *(
+            note_replacements(devices)
+            if plan.replaces_devices
+            else check_differences(office, devices)
+        ),
         *list_findings("after_deadline", Level.NOTE, [_describe_late_days(office, plan)]),
         *list_findings("correction", Level.NOTE, (item.describe() for item in plan.changes)),
         *note_further_corrections(office, plan.tasks),

@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gridpact.community.actions.billing.changed_amounts import corrections
+from gridpact.community.actions.readings.imports.devices import compare_with_devices, plan_overrides
 from gridpact.community.actions.readings.imports.late_readings import (
     has_ended,
     remove_late_readings,
@@ -107,6 +108,7 @@ def import_of(
     estimates: bool,
     mapped: Sequence[FormatProfile] = (),
     parsed: Mapping[Path, Content] | None = None,
+    replaces_devices: bool = False,
 ) -> Import:
     """Read meter files and series of carbon intensities, and plan the ledger transactions.
 
@@ -116,6 +118,7 @@ def import_of(
         estimates: whether to fill gaps and members' missing days from the previous week.
         mapped: profiles that the user has just defined; they precede the stored ones.
         parsed: the content of messages that the caller has already read.
+        replaces_devices: whether the files replace the readings of devices that a market bills.
 
     Raises:
         InputError: a file cannot be read, or no series belongs to a member.
@@ -157,6 +160,7 @@ def import_of(
         formats=[replace(f, basis="chosen") if f.profile in mapped else f for f in formats],
         about_files=[*notes],
         doubts=[*backlog.warnings, *skipped_files, *skipped, *unseen],
+        replaces_devices=replaces_devices,
     )
     planner = _Planner(office, people, members, readings, estimates)
     plan = planner.check_files(plan)
@@ -266,6 +270,9 @@ class _Planner:
         due = {*changed, *silent, *unsettled_days(office), *backlog.days}
         settlements = plan_settlement(office, people, due, energies)
         tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
+        differences = compare_with_devices(office, people, self.readings, tasks)
+        if plan.replaces_devices:
+            tasks += plan_overrides(office, differences)
         tasks += mode.plan_day_billing(tasks)
         warnings = [*plan.doubts]
         if self.readings.stated:
@@ -289,6 +296,7 @@ class _Planner:
             totals=sum_updates(office, new),
             replaces=replaces_readings(office, energies),
             imbalance=describe_invoiced_imbalance(office, people, energies),
+            device_differences=differences,
         )
 
     def _add_estimates(self, energies: _Energies) -> _Energies:

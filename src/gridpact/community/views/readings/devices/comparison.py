@@ -64,6 +64,11 @@ class DeviceComparison(NamedTuple):
     """The days that belong to a lasting difference, by direction and then in order."""
 
 
+def exceeds_tolerance(file_wh: int, device_wh: int) -> bool:
+    """Return whether two sums of a day are further apart than those of two accurate meters."""
+    return abs(file_wh - device_wh) > max(TOLERANCE_WH, device_wh * TOLERANCE_PERCENT // 100)
+
+
 def compare_devices(office: Office, members: Collection[str]) -> dict[str, DeviceComparison]:
     """Compare the latest days with imported readings, for those members who have a device."""
     if not (owners := list_device_owners(office, members)) or not (days := _list_days(office)):
@@ -168,8 +173,7 @@ def _compare_day(
                 billed_sum += billed_wh
                 device_sum += sum(device_wh[start_s] for start_s in starts)
                 compared_s += len(interval)
-        limit_wh = max(TOLERANCE_WH, device_sum * TOLERANCE_PERCENT // 100)
-        differs = abs(billed_sum - device_sum) > limit_wh
+        differs = exceeds_tolerance(billed_sum, device_sum)
         return ComparedDay(day, direction, billed_sum, device_sum, compared_s, differs)
 
     if (unshifted := compare(0)).length_s < COMPARED_MIN_S:
