@@ -93,16 +93,23 @@ class Server:
 
     async def values(self, kind: type[WireType], keys: Sequence[str]) -> list[WireType | None]:
         """Fetch public values of one type in key order, with None for missing keys."""
+        try:
+            return [
+                None if value is None else decode(kind, value)
+                for value in await self.encoded_values(keys)
+            ]
+        except CodecError as error:
+            raise ServerError(f"{self.address} returned an invalid value: {error}") from error
+
+    async def encoded_values(self, keys: Sequence[str]) -> list[bytes | None]:
+        """Fetch the canonical bytes of public values of any types."""
         encoded: list[bytes | None] = []
         for start in range(0, len(keys), MAX_BATCH):
             body = {"keys": list(keys[start : start + MAX_BATCH])}
             encoded += (await self.request("POST", "/api/ledger/values", body, _Values)).values
         if len(encoded) != len(keys):
             raise ServerError(f"{self.address} returned {len(encoded)} values for {len(keys)} keys")
-        try:
-            return [None if value is None else decode(kind, value) for value in encoded]
-        except CodecError as error:
-            raise ServerError(f"{self.address} returned an invalid value: {error}") from error
+        return encoded
 
     async def submit(self, signed: Sequence[tuple[bytes, bytes]]) -> list[Verdict]:
         """Submit transactions with their payloads and wait for the verdict on each."""

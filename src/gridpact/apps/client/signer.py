@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from http import HTTPStatus
 
 import msgspec
 
@@ -12,7 +13,7 @@ from gridpact.apps.client.messages import (
     SignedRequest,
     compute_request_digest,
 )
-from gridpact.apps.client.server import Market, Response, Server
+from gridpact.apps.client.server import Market, Response, Server, ServerError
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
@@ -64,7 +65,15 @@ class Signer:
         Raises:
             InputError: as `last_nonce`.
         """
-        await self.last_nonce(server)  # reports a wrong key more clearly than the server
+        key = self.key
+        try:
+            return await self.send_signed(server, path, kind)
+        except ServerError as error:
+            if error.status not in {HTTPStatus.FORBIDDEN, HTTPStatus.BAD_REQUEST}:
+                raise
+            await self.last_nonce(server)  # reports a wrong key more clearly than the server
+            if self.key is key:
+                raise
         return await self.send_signed(server, path, kind)
 
     async def send_signed(self, server: Server, path: str, kind: type[Response]) -> Response:

@@ -1,4 +1,4 @@
-"""Track market time and detect clock jumps.
+"""Track market time, detect clock jumps, and time requests.
 
 A Raspberry Pi has no real-time clock: after a power cut it resumes from the time of shutdown until
 it reaches a time server.
@@ -6,6 +6,8 @@ it reaches a time server.
 
 from __future__ import annotations
 
+import asyncio
+import random
 import time
 from typing import NamedTuple
 
@@ -73,3 +75,31 @@ class Clock:
         now_ms, monotonic_now_ms = self.now_ms(), monotonic_ms()
         self._last = now_ms, monotonic_now_ms
         return Timestamp(now_ms, last_ms + int((monotonic_now_ms - since_ms) * self.speed))
+
+
+class RequestTimer:
+    """Times a task's requests in market time, so that a rehearsal makes as many in each slot."""
+
+    def __init__(self, market: Market) -> None:
+        self.offset = random.random()
+        """The task's position in a time span, from 0 to 1, so that devices do not ask at once."""
+        self._speed = market.speed or 60  # A clock that stands still may be set at any moment.
+        self.synchronize(market.now_s)
+
+    def synchronize(self, now_s: float) -> None:
+        """Continue from the market time in a response."""
+        self._then_s = now_s
+        self._since_ms = monotonic_ms()
+
+    def now_s(self) -> float:
+        """Return the market time in Unix seconds."""
+        return self._then_s + (monotonic_ms() - self._since_ms) / MS_PER_S * self._speed
+
+    async def sleep_until(self, at_s: float) -> None:
+        """Sleep until a market time."""
+        await asyncio.sleep(max(0, at_s - self.now_s()) / self._speed + 1 / MS_PER_S)
+
+
+def find_next_s(now_s: float, period_s: float, fraction: float) -> float:
+    """Return the first time after `now_s` at which this fraction of a period has passed."""
+    return now_s + period_s - (now_s - fraction * period_s) % period_s

@@ -9,12 +9,12 @@ from msgspec import Meta
 
 from gridpact.core.model import SharedEnergy, SlotState
 from gridpact.ledger.rules.keys import shared_key, slot_key
-from gridpact.ledger.rules.terms import TermsHistory, terms_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.apps.client.server import Market, Server
+    from gridpact.ledger.rules.terms import TermsHistory
 
 Cents = Annotated[float, Meta(ge=-100, le=200)]
 """A price in cents per kWh."""
@@ -63,12 +63,13 @@ async def fetch_market_prices(
     server: Server, market: Market, starts: Sequence[int]
 ) -> list[SlotPrice]:
     """Fetch the prices of settled slots, skipping those that the market does not publish."""
-    states = await server.values(SlotState, [slot_key(market.market, start) for start in starts])
     keys = [shared_key(market.market, start) for start in starts]
-    shares = await server.values(SharedEnergy, keys)
+    values = await server.values(SharedEnergy, keys)
+    shares = {start_s: shared for start_s, shared in zip(starts, values, strict=True) if shared}
+    states = await server.values(SlotState, [slot_key(market.market, start) for start in shares])
     prices = []
-    for start_s, state, shared in zip(starts, states, shares, strict=True):
-        if state is not None and shared is not None:
+    for (start_s, shared), state in zip(shares.items(), states, strict=True):
+        if state is not None:
             # Money is nano, energy Wh: their quotient is micro-currency per kWh.
             price = shared.turnover_nano // shared.shared_wh if shared.shared_wh else 0
             tariff = state.tariff
@@ -87,11 +88,8 @@ async def fetch_market_prices(
     return prices
 
 
-async def fetch_window_prices(
-    server: Server, market: Market, starts: Sequence[int]
-) -> list[SlotPrice]:
-    """Fetch the tariffs of coming slots, if the market's terms have prices by time of day."""
-    (history,) = await server.values(TermsHistory, [terms_key(market.market)])
+def list_window_prices(history: TermsHistory | None, starts: Sequence[int]) -> list[SlotPrice]:
+    """Return the tariffs of coming slots, if the market's terms have prices by time of day."""
     if history is None or not any(terms.time_of_day for terms in history.terms):
         return []
     tariffs = [history.at(start_s).build_slot_tariff("-", start_s) for start_s in starts]

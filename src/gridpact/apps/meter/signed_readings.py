@@ -30,12 +30,17 @@ class BatchResult(NamedTuple):
     outcomes: list[tuple[StoredSlot, str]]
     rejection: Verdict | None
     """The first verdict that leaves a reading pending; None if all are final."""
+    last_nonce: int | None = None
+    """The device's last nonce; None if a rejection has left it uncertain."""
 
 
 async def submit_readings(
-    store: MeterStore, server: Server, signer: Signer, owner: str
+    store: MeterStore, server: Server, signer: Signer, owner: str, last_nonce: int | None = None
 ) -> BatchResult:
     """Submit one batch of the device's pending readings, oldest first.
+
+    Args:
+        last_nonce: that of the previous batch's result, which saves a request.
 
     Raises:
         ServerError: there was no response; all readings remain pending.
@@ -43,8 +48,9 @@ async def submit_readings(
     """
     pending = store.waiting(MAX_BATCH)
     if not pending:
-        return BatchResult([], None)
-    nonce, signed = await signer.last_nonce(server), []
+        return BatchResult([], None, last_nonce)
+    nonce = await signer.last_nonce(server) if last_nonce is None else last_nonce
+    signed = []
     for number, slot in enumerate(pending, nonce + 1):
         start_s, import_wh, export_wh, quality = slot.energy
         body = ReportReading(signer.market.market, start_s, owner, signer.party)
@@ -60,7 +66,8 @@ async def submit_readings(
         elif rejection is None:
             rejection = verdict
     store.answered(outcomes)
-    return BatchResult(outcomes, rejection)
+    is_accepted = all(verdict == Verdict.ACCEPTED for verdict in verdicts)
+    return BatchResult(outcomes, rejection, nonce + len(signed) if is_accepted else None)
 
 
 async def _is_meter_of(server: Server, signer: Signer, owner: str) -> bool:

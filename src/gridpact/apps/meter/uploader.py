@@ -3,31 +3,37 @@
 from __future__ import annotations
 
 import asyncio
+import random
 from collections import Counter
-from collections.abc import Sequence
 from contextlib import AsyncExitStack
 
-from gridpact.apps.client.server import MAX_BATCH, Server, ServerError
+from gridpact.apps.client.server import Server, ServerError
 from gridpact.apps.client.signer import Signer
-from gridpact.apps.meter.clock import Clock
+from gridpact.apps.meter.clock import Clock, find_next_s
 from gridpact.apps.meter.device_key import DeviceKeyFile
 from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.orders import place_orders
 from gridpact.apps.meter.outlook_feed import OutlookFeed
 from gridpact.apps.meter.overview import compute_overview
-from gridpact.apps.meter.prices import fetch_market_prices, fetch_window_prices
+from gridpact.apps.meter.prices import fetch_market_prices, list_window_prices
 from gridpact.apps.meter.settings import Device, Meter
 from gridpact.apps.meter.signed_readings import submit_readings
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
-from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
+from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.signer.keyfile import SigningKey
 
 MIN_RETRY_S, MAX_RETRY_S = 2.0, 300.0
 """Minimum and maximum retry delay; the delay doubles after each failure."""
-DELIVERY_WAIT_S = 1.0
+DELIVERY_WAIT_S = 0.5
+"""Real time that the operator needs to mark a slot as delivered after its end."""
+SPREAD = 1 / 15
+"""Fraction of a slot over which the devices' readings arrive: one minute of a quarter hour."""
+PRICES_S = 2 * SECONDS_PER_HOUR
+"""Market time between two requests for the prices of past slots, which only the overview shows."""
 
 
 class Uploader:
@@ -53,6 +59,10 @@ class Uploader:
         self._feed = feed
         self._tasks: list[asyncio.Task[None]] = []
         """The agent and the feed, which sign for the ledger that the server has now."""
+        self._offset = random.random()
+        self._last_nonce: int | None = None
+        """The device's last nonce, while the market accepts all its readings."""
+        self._prices_due_s = self._review_due_s = 0.0
 
     async def run(self) -> None:
         """Send until the task is cancelled."""
@@ -61,12 +71,22 @@ class Uploader:
             cleanup.callback(self._stop_tasks)
             while True:
                 await self.slot_ended.wait()
+                if signer is not None:
+                    await self._wait_for_turn(signer.market.slot_length_s)
                 self.slot_ended.clear()
+                last_nonce, self._last_nonce = self._last_nonce, None
                 try:
-                    known, signer = signer, await self._connect(server, signer)
-                    if signer is not known:
-                        self._start_tasks(server, signer)
-                    reason = await self._send(server, signer)
+                    if signer is None or last_nonce is None or self._are_prices_due():
+                        known, signer = signer, await self._connect(server, signer)
+                        if signer is not known:
+                            last_nonce = None
+                            self._prices_due_s = self._review_due_s = 0
+                            self._start_tasks(server, signer)
+                    reason = await self._send(server, signer, last_nonce)
+                    if reason and last_nonce is not None:
+                        # The ledger, the key or the clock may have changed since the last check.
+                        self.slot_ended.set()
+                        continue
                 except ServerError as error:
                     reason, delay_s = str(error), max(delay_s, error.wait_s)
                 except InputError as error:  # The meter is still read meanwhile.
@@ -81,6 +101,17 @@ class Uploader:
                 await asyncio.sleep(delay_s)
                 delay_s = min(2 * delay_s, MAX_RETRY_S)
                 self.slot_ended.set()
+
+    async def _wait_for_turn(self, length_s: int) -> None:
+        """Wait for this device's moment after the end of a slot; older readings go at once."""
+        if (speed := self._clock.speed) and (pending := self._store.waiting(1)):
+            age_s = self._clock.now_ms() / MS_PER_S - pending[0].energy.start_s - length_s
+            turn_s = self._offset * SPREAD * length_s
+            await asyncio.sleep(DELIVERY_WAIT_S + (turn_s - max(0, age_s)) / speed)
+
+    def _are_prices_due(self) -> bool:
+        # A due time that is too far ahead means that the clock was set back.
+        return not 0 < self._prices_due_s - self._clock.now_ms() // MS_PER_S <= PRICES_S
 
     def _start_tasks(self, server: Server, device: Signer) -> None:
         """Start the feed, and in a real market the member's agent if its key is configured."""
@@ -123,21 +154,24 @@ class Uploader:
         file = DeviceKeyFile(self._meter.folder / self._meter.settings.device)
         return Signer(self._device.device, key, market, file.find_key)
 
-    async def _send(self, server: Server, signer: Signer) -> str:
+    async def _send(self, server: Server, signer: Signer, last_nonce: int | None) -> str:
         """Send all pending readings; return the reason if some remain, else an empty string."""
         outcomes: Counter[str] = Counter()
         has_waited = False
+        owner = self._device.owner
         while True:
-            batch = await submit_readings(self._store, server, signer, self._device.owner)
+            batch = await submit_readings(self._store, server, signer, owner, last_nonce)
+            last_nonce = batch.last_nonce
             outcomes.update(outcome for _, outcome in batch.outcomes)
             if batch.rejection is Verdict.NOT_DELIVERED and not has_waited:
-                # The operator marks a slot as delivered a moment after it ends.
                 has_waited = True
-                await asyncio.sleep(DELIVERY_WAIT_S)
+                await asyncio.sleep(2 * DELIVERY_WAIT_S)
             elif batch.rejection is not None or not batch.outcomes:
                 break
         self._log_outcomes("readings", outcomes)
-        await self._fetch_prices(server, signer)
+        self._last_nonce = last_nonce
+        if self._are_prices_due():
+            await self._fetch_prices(server, signer)
         await self._place_orders(server, signer)
         if batch.rejection is None:
             return ""
@@ -169,19 +203,20 @@ class Uploader:
             self._log(f"{subject}: {summary}")
 
     async def _fetch_prices(self, server: Server, signer: Signer) -> None:
-        """Fetch the missing prices of the last two days, and the tariffs of the next one."""
+        """Fetch the prices of recent slots, and the tariffs of the next day."""
+        market, length_s = signer.market, signer.market.slot_length_s
         now_s = self._clock.now_ms() // MS_PER_S
+        (history,) = await server.values(TermsHistory, [terms_key(market.market)])
+        until_s = now_s + SECONDS_PER_DAY + PRICES_S + length_s
+        prices = list_window_prices(history, range(now_s - now_s % length_s, until_s, length_s))
+        # A slot is settled about an hour after its end at the latest. A late reading can still
+        # change its price, so all slots that the overview uses are fetched again once a day.
         since_s = now_s - 2 * SECONDS_PER_DAY
-        known = {price.start_s for price in self._store.prices(since_s) if price.is_settled}
-        starts: Sequence[int] = [
-            slot.energy.start_s
-            for slot in self._store.since(since_s)
-            if slot.energy.start_s not in known
-        ]
-        # The newest come first, so that slots whose prices never appear cannot block the others.
-        prices = await fetch_market_prices(server, signer.market, starts[-MAX_BATCH:])
-        length_s = signer.market.slot_length_s
-        coming = range(now_s - now_s % length_s, now_s + SECONDS_PER_DAY + length_s, length_s)
-        prices += await fetch_window_prices(server, signer.market, coming)
+        if 0 < self._review_due_s - now_s <= SECONDS_PER_DAY:
+            since_s = int(self._prices_due_s) - 2 * PRICES_S
+        starts = [slot.energy.start_s for slot in self._store.since(since_s)]
+        prices += await fetch_market_prices(server, market, starts)
         if prices:
             self._store.keep_prices(prices)
+        self._prices_due_s = find_next_s(now_s, PRICES_S, self._offset)
+        self._review_due_s = find_next_s(now_s, SECONDS_PER_DAY, self._offset)

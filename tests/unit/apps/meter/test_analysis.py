@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 import random
 from datetime import UTC, date, datetime
 from types import SimpleNamespace
-from unittest.mock import AsyncMock
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -17,7 +15,7 @@ from tests.unit.apps.meter.home import LENGTH_S, NOON_S, history, slots
 from gridpact.apps.meter.baseload import estimate_base_load, find_unusual_days
 from gridpact.apps.meter.costs import compute_costs, find_cheapest_time
 from gridpact.apps.meter.overview import compute_overview
-from gridpact.apps.meter.prices import OwnPrices, SlotPrice, fetch_window_prices
+from gridpact.apps.meter.prices import OwnPrices, SlotPrice, list_window_prices
 from gridpact.apps.meter.surplus import Surplus
 from gridpact.community.tariffs.window_notation import parse_time_of_day
 from gridpact.core.model import Quality
@@ -148,13 +146,11 @@ def test_surplus_ends_when_a_gateway_repeats_old_values():
 def test_the_best_time_follows_a_window_that_yesterday_lacked():
     """Tomorrow is a Thursday, on which the two hours from 3 o'clock are cheap."""
     windows = parse_time_of_day("03:00-05:00 thu retail=20", "UTC", TODAY, 200)
-    market = SimpleNamespace(market=TERMS.market)
     terms = replace(TERMS, retail_micro_per_kwh=320_000).extend(time_of_day=windows)
-    server = SimpleNamespace(values=AsyncMock(return_value=[TermsHistory([terms])]))
     starts = range(NOON_S, NOON_S + 86_400, LENGTH_S)
     past = slots(10, lambda _: (100, 0))
     prices = [SlotPrice(slot.start_s, 320_000, 80_000, need_wh=500) for slot in past]
-    prices += asyncio.run(fetch_window_prices(server, market, starts))
+    prices += list_window_prices(TermsHistory([terms]), starts)
     store = SimpleNamespace(
         since=lambda _: [SimpleNamespace(energy=slot) for slot in past],
         prices=lambda _: prices,
