@@ -11,7 +11,9 @@ from gridpact.core.units import SECONDS_PER_DAY, WH_PER_KWH
 
 Log = Callable[[str], None]
 """Callback that prints a line for the user."""
-Component = Literal["meter", "market", "orders", "broker", "outlook", "battery"]
+Component = Literal[
+    "meter", "registers", "names", "market", "orders", "broker", "outlook", "battery"
+]
 _WARNING_DAYS = 7
 _MAX_WARNINGS_SHOWN = 5
 
@@ -59,6 +61,8 @@ def describe_status(
         yield "Pending", f"{store.count_waiting()} readings"
     for problem in store.get_problems():
         yield "Problem" if is_running else "Last problem", problem
+    if warning := store.get_register_warning():
+        yield "Warning", warning
     warnings = store.remarks(last_s - _WARNING_DAYS * SECONDS_PER_DAY)
     for at_s, text in warnings[:_MAX_WARNINGS_SHOWN]:
         yield "Warning", f"{format_time(at_s)} {text}"

@@ -17,9 +17,9 @@ MAX_MEASURED_GAP_MS = 60_000
 """A slot boundary counts as measured if the readings around it are at most this far apart."""
 MAX_GAP_MS = 31 * MS_PER_DAY
 """Energy of a longer gap is assigned to no slot, since interpolating it would be meaningless."""
-_MAX_DECREASE_MILLIWH = 10 * MILLIWH_PER_WH
+NOISE_MILLIWH = 10 * MILLIWH_PER_WH
 """Tolerated decrease: on 32-bit devices a register of 20,000 kWh can fall back by a few Wh."""
-_MAX_STEP_MILLIWH = 1000 * MILLIWH_PER_WH
+MAX_STEP_MILLIWH = 1000 * MILLIWH_PER_WH
 """Tolerated jump: some registers show whole kWh and therefore rise by 1 kWh at once."""
 
 
@@ -39,7 +39,24 @@ class RegisterState(NamedTuple):
     lost: bool = False
     """Whether energy since the last slot boundary is missing because the meter was replaced."""
     suspect: Sample | None = None
-    """An implausible reading, which the next reading confirms or discards."""
+    """A doubtful reading, which a later reading confirms or discards."""
+    moved_ms: int = 0
+    """Time of the latest reading in which this register rose."""
+    alive_ms: int = 0
+    """Time at which any register of the meter had last risen when `last` was read."""
+    resolution_milliwh: int = MAX_STEP_MILLIWH
+    """Unit of the last digit, judging by the two latest values."""
+    replaced_ms: int = 0
+    """Time at which the meter was last found to be replaced."""
+    former: RegisterState | None = None
+    """The state before that replacement, in case the old value returns."""
+    period_ms: int = 0
+    """Time between the two latest readings."""
+
+    @property
+    def seen_ms(self) -> int:
+        """Time of the latest reading, even if it is in doubt."""
+        return (self.suspect or self.last).at_ms
 
 
 class Boundary(NamedTuple):
@@ -60,6 +77,11 @@ class Update(NamedTuple):
     boundaries: tuple[Boundary, ...] = ()
     warning: str = ""
 
+    def then(self, later: Update) -> Update:
+        """Combine this update with the one that follows it."""
+        boundaries = self.boundaries + later.boundaries
+        return Update(later.state, boundaries, later.warning or self.warning)
+
 
 class Limits(NamedTuple):
     """Slot length and plausibility limit for processing readings."""
@@ -70,84 +92,82 @@ class Limits(NamedTuple):
     """Upper bound on power, above the capacity of the grid connection."""
 
 
-def start_tracking(sample: Sample, limits: Limits) -> Update:
+def start_tracking(sample: Sample, total_milliwh: int, limits: Limits) -> Update:
     """Start tracking a register from its first reading."""
-    state = RegisterState(sample, sample.milliwh)
+    state = RegisterState(
+        sample,
+        total_milliwh,
+        moved_ms=sample.at_ms,
+        alive_ms=sample.at_ms,
+        resolution_milliwh=find_resolution(sample.milliwh),
+    )
     is_on_boundary = sample.at_ms % (limits.length_s * MS_PER_S) == 0
-    boundary = Boundary(sample.at_ms // MS_PER_S, sample.milliwh, estimated=False, lost=False)
+    boundary = Boundary(sample.at_ms // MS_PER_S, total_milliwh, estimated=False, lost=False)
     return Update(state, (boundary,) if is_on_boundary else ())
-
-
-def track(state: RegisterState, sample: Sample, limits: Limits) -> Update:
-    """Process the next reading of a register.
-
-    A reading that falls, or rises faster than the connection allows, is accepted only if the next
-    reading is consistent with it, because devices report a single 0 when they start.
-    """
-    if sample.at_ms <= state.last.at_ms:
-        return Update(state)
-    if _is_plausible(state.last, sample, limits):
-        update = _advance(state._replace(suspect=None), sample, limits)
-        if state.suspect is None:
-            return update
-        return update._replace(
-            warning=f"ignored an implausible reading of {_format_kwh(state.suspect.milliwh)}"
-        )
-    if state.suspect is None or not _is_plausible(state.suspect, sample, limits):
-        return Update(state._replace(suspect=sample))
-    return _restart(state, state.suspect, sample, limits)
 
 
 def rewind(state: RegisterState, boundary: Boundary) -> RegisterState:
     """Rewind to a slot boundary, so that the energy counted since then is redistributed."""
     added_milliwh = state.total_milliwh - boundary.total_milliwh
     last = Sample(boundary.at_s * MS_PER_S, state.last.milliwh - added_milliwh)
-    return RegisterState(last, boundary.total_milliwh, state.lost)
+    return backdate(state._replace(last=last, total_milliwh=boundary.total_milliwh), last.at_ms)
 
 
-def _is_plausible(before: Sample, after: Sample, limits: Limits) -> bool:
+def backdate(state: RegisterState, at_ms: int) -> RegisterState:
+    """Date the last reading at an earlier time, and leave no later time in the state."""
+    is_replaced_later = state.replaced_ms > at_ms
+    return state._replace(
+        last=Sample(at_ms, state.last.milliwh),
+        suspect=None,
+        moved_ms=min(state.moved_ms, at_ms),
+        alive_ms=min(state.alive_ms, at_ms),
+        replaced_ms=0 if is_replaced_later else state.replaced_ms,
+        former=None if is_replaced_later else state.former,
+    )
+
+
+def is_plausible(before: Sample, after: Sample, limits: Limits) -> bool:
     """Return whether the change between two readings is physically plausible."""
-    increase = after.milliwh - before.milliwh
-    span_ms = after.at_ms - before.at_ms
-    return (
-        -_MAX_DECREASE_MILLIWH
-        <= increase
-        <= _MAX_STEP_MILLIWH + limits.highest_w * span_ms // _W_MS_PER_MILLIWH
-    )
+    most_milliwh = limits.highest_w * (after.at_ms - before.at_ms) // _W_MS_PER_MILLIWH
+    return -NOISE_MILLIWH <= after.milliwh - before.milliwh <= MAX_STEP_MILLIWH + most_milliwh
 
 
-def _restart(state: RegisterState, first: Sample, sample: Sample, limits: Limits) -> Update:
-    """Continue after a register reset; energy after the old register's last reading is lost."""
-    zero = Sample(state.last.at_ms, 0)
-    added_milliwh = first.milliwh if _is_plausible(zero, first, limits) else 0
-    warning = (
-        f"the register jumped from {_format_kwh(state.last.milliwh)} to "
-        f"{_format_kwh(first.milliwh)}, so it was reset or the meter was replaced; "
-        "energy between the last reading and the replacement is missing"
-    )
-    # Extend the old register as if it had counted the new register's value.
-    extended = first._replace(milliwh=state.last.milliwh + added_milliwh)
-    before = _advance(state._replace(lost=True, suspect=None), extended, limits)
-    after = _advance(before.state._replace(last=first), sample, limits)
-    return Update(after.state, before.boundaries + after.boundaries, warning)
+def find_resolution(*values_milliwh: int) -> int:
+    """Return the largest power of ten, up to 1 kWh, that divides all values."""
+    resolution = MAX_STEP_MILLIWH
+    while any(milliwh % resolution for milliwh in values_milliwh):
+        resolution //= 10
+    return resolution
 
 
-def _advance(state: RegisterState, sample: Sample, limits: Limits) -> Update:
+def redistribute(state: RegisterState, since_ms: int, sample: Sample, limits: Limits) -> Update:
+    """Like `advance`, but distrust the readings after `since_ms` and estimate every boundary."""
+    since_ms = min(max(since_ms, sample.at_ms - MAX_GAP_MS), state.last.at_ms)
+    update = advance(state._replace(last=Sample(since_ms, state.last.milliwh)), sample, limits)
+    boundaries = tuple(boundary._replace(estimated=True) for boundary in update.boundaries)
+    return update._replace(boundaries=boundaries)
+
+
+def advance(state: RegisterState, sample: Sample, limits: Limits) -> Update:
     """Add a register's increase and distribute it over the slots that ended in the meantime."""
     before, length_ms = state.last, limits.length_s * MS_PER_S
     milliwh = max(sample.milliwh, before.milliwh)
     increase, span_ms = milliwh - before.milliwh, sample.at_ms - before.at_ms
-    advanced = RegisterState(
-        Sample(sample.at_ms, milliwh), state.total_milliwh + increase, state.lost
+    advanced = state._replace(
+        last=Sample(sample.at_ms, milliwh),
+        total_milliwh=state.total_milliwh + increase,
+        suspect=None,
+        period_ms=span_ms,
     )
+    if increase:
+        resolution = find_resolution(before.milliwh, milliwh)
+        advanced = advanced._replace(moved_ms=sample.at_ms, resolution_milliwh=resolution)
     first_ms = before.at_ms // length_ms * length_ms + length_ms
     if first_ms > sample.at_ms:
         return Update(advanced)
     if span_ms > MAX_GAP_MS:
         days = span_ms // MS_PER_DAY
-        warning = (
-            f"no reading for {days} days: {_format_kwh(increase)} are not assigned to any slot"
-        )
+        warning = f"no reading for {days} days: {format_kwh(increase)} are not assigned to any slot"
         return Update(advanced._replace(lost=False), warning=warning)
     boundaries = tuple(
         Boundary(
@@ -161,5 +181,6 @@ def _advance(state: RegisterState, sample: Sample, limits: Limits) -> Update:
     return Update(advanced._replace(lost=False), boundaries)
 
 
-def _format_kwh(milliwh: int) -> str:
+def format_kwh(milliwh: int) -> str:
+    """Format a register value for a message."""
     return f"{milliwh / MILLIWH_PER_WH / 1000:,.3f} kWh"

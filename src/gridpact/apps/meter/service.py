@@ -20,6 +20,7 @@ from gridpact.apps.meter.messages import MILLIWH, TimedReadings
 from gridpact.apps.meter.outlook_feed import OutlookFeed
 from gridpact.apps.meter.overview import Overview, compute_overview
 from gridpact.apps.meter.publisher import Publisher
+from gridpact.apps.meter.register_choice import RegisterChoice
 from gridpact.apps.meter.settings import Meter
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import NoReading, SourceError
@@ -57,7 +58,7 @@ async def run_meter(meter: Meter, log: Log) -> None:
         InputError: the settings do not match the source's messages, or another process is running
             this meter.
     """
-    with _lock_store(meter.keep), closing(MeterStore(meter.keep, meter.limits)) as store:
+    with _lock_store(meter.keep), closing(MeterStore(meter.keep, meter.limits, log)) as store:
         try:
             await _Service(meter, store, log).run()
         finally:
@@ -77,6 +78,7 @@ class _Service:
         self._meter, self._store, self._log = meter, store, log
         self._clock = Clock()
         self._health = Health(store, log)
+        self._choice = RegisterChoice(meter.source, store, self._health, log)
         self._surplus = Surplus(meter.settings.surplus_w)
         self._overview: Overview | None = None
         """Cached overview, recomputed on first use after a slot has ended."""
@@ -113,8 +115,9 @@ class _Service:
             await self._uploader.time_requested.wait()
         while True:
             try:
-                async for readings in self._meter.source.readings(self._meter.settings.mqtt):
+                async for message in self._meter.source.readings(self._meter.settings.mqtt):
                     self._message_arrived.set()
+                    readings = self._choice.check(message)
                     if readings:
                         delay_s = MIN_RETRY_S
                         self._record(readings)
@@ -165,6 +168,10 @@ class _Service:
         if timestamp.jumped and at_ms is None:
             self._store.clock_moved(timestamp.expected_ms, timestamp.now_ms)
         slots = self._store.take(timestamp.now_ms if at_ms is None else at_ms, readings)
+        if fault := self._store.get_fault():
+            self._health.report("registers", fault)
+        else:
+            self._health.clear("registers", "The registers are plausible again.")
         for slot in slots:
             self._log(self._format_slot(slot))
         if slots and self._uploader is not None:

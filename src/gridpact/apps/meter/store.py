@@ -7,10 +7,12 @@ file is written when a slot ends and otherwise once a minute, which limits wear 
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
+
+import msgspec
 
 from gridpact.apps.meter.prices import SlotPrice
 from gridpact.apps.meter.registers import (
@@ -19,11 +21,11 @@ from gridpact.apps.meter.registers import (
     Limits,
     RegisterState,
     Sample,
+    backdate,
     rewind,
-    start_tracking,
-    track,
 )
 from gridpact.apps.meter.slots import Register, compute_slot_energy
+from gridpact.apps.meter.tracking import describe_fault, track_message
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Quality
 from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
@@ -67,6 +69,11 @@ CREATE TABLE IF NOT EXISTS orders (
   nonce INTEGER, outcome TEXT
 );
 """
+_TRACKING = """
+CREATE TABLE IF NOT EXISTS tracking (
+  direction TEXT, name TEXT, state BLOB, PRIMARY KEY (direction, name)
+) WITHOUT ROWID;
+"""
 _PROBLEMS = "CREATE TABLE IF NOT EXISTS problems (component TEXT PRIMARY KEY, text TEXT)"
 _NAME = "CREATE TABLE IF NOT EXISTS published_name (id INTEGER PRIMARY KEY, name TEXT)"
 
@@ -96,14 +103,17 @@ class StoredOrder(NamedTuple):
 class MeterStore:
     """The SQLite store of one meter."""
 
-    def __init__(self, path: Path, limits: Limits) -> None:
-        """Open the database, creating it if necessary.
+    def __init__(
+        self, path: Path, limits: Limits, log: Callable[[str], None] | None = None
+    ) -> None:
+        """Open the database, creating it if necessary; `log` receives each new warning.
 
         Raises:
             InputError: the file has an unsupported format version.
             StoreError: the file cannot be opened as a database.
         """
         self.path, self._limits = path, limits
+        self._log = log
         try:
             self._database = sqlite3.connect(path, isolation_level=None, timeout=10)
             with ExitStack() as on_error:
@@ -113,13 +123,7 @@ class MeterStore:
         except sqlite3.DatabaseError as error:
             text = f"cannot be opened: {error}. Check the disk, or name another file as `keep`."
             raise StoreError(f"{path}: {text}") from error
-        rows = self._database.execute("SELECT * FROM registers")
-        self._states = {
-            Register(Direction(direction), name): RegisterState(
-                Sample(at_ms, shown), total, bool(lost)
-            )
-            for direction, name, at_ms, shown, total, lost in rows
-        }
+        self._states = self._load_states()
         self._written_ms = 0
 
     def _create_tables(self) -> None:
@@ -139,6 +143,32 @@ class MeterStore:
         execute(_ORDERS)
         execute(_PROBLEMS)
         execute(_NAME)
+        execute(_TRACKING)
+
+    def _load_states(self) -> dict[Register, RegisterState]:
+        execute = self._database.execute
+        rows = execute("SELECT * FROM registers LEFT JOIN tracking USING (direction, name)")
+        states, migrated = {}, []
+        for direction, name, at_ms, shown, total, lost, encoded in rows.fetchall():
+            register = Register(Direction(direction), name)
+            state = msgspec.json.decode(encoded, type=RegisterState) if encoded else None
+            # Earlier versions write only `registers`. Their boundaries show a standstill's start.
+            if state is None or state.last != (at_ms, shown):
+                (still_s,) = execute(
+                    "SELECT min(at_s) FROM edges "
+                    "WHERE direction = ? AND name = ? AND total_milliwh = ?",
+                    (direction, name, total),
+                ).fetchone()
+                moved_ms = (
+                    at_ms if still_s is None else (still_s - self._limits.length_s) * MS_PER_S
+                )
+                state = RegisterState(Sample(at_ms, shown), total, bool(lost), moved_ms=moved_ms)
+                migrated.append(register)
+            states[register] = state
+        for register in migrated:
+            alive_ms = max(state.moved_ms for state in states.values())
+            states[register] = states[register]._replace(alive_ms=alive_ms)
+        return states
 
     def flush(self) -> None:
         """Write the register states; only the process that takes readings may call this."""
@@ -146,7 +176,21 @@ class MeterStore:
 
     def last_s(self) -> int:
         """Return the time of the latest reading in Unix seconds, or 0 if there is none."""
-        return max((state.last.at_ms for state in self._states.values()), default=0) // MS_PER_S
+        is_lost = bool(self.get_fault())
+        times_ms = (
+            state.last.at_ms if is_lost else state.seen_ms for state in self._states.values()
+        )
+        return max(times_ms, default=0) // MS_PER_S
+
+    def registers(self) -> set[Register]:
+        """Return all registers that were ever read."""
+        return set(self._states)
+
+    def retire(self, registers: Iterable[Register]) -> None:
+        """Stop waiting for registers that the settings no longer name; their totals are kept."""
+        for register in registers:
+            # Dated 0, it is not silent, and if it returns, its gap is assigned to no slot.
+            self._states[register] = backdate(self._states[register], 0)
 
     def close(self) -> None:
         """Close the file."""
@@ -160,13 +204,7 @@ class MeterStore:
         """
         boundaries: list[tuple[Register, Boundary]] = []
         remarks = []
-        for register, milliwh in readings.items():
-            sample, state = Sample(at_ms, milliwh), self._states.get(register)
-            update = (
-                start_tracking(sample, self._limits)
-                if state is None
-                else track(state, sample, self._limits)
-            )
+        for register, update in track_message(self._states, at_ms, readings, self._limits).items():
             self._states[register] = update.state
             boundaries += [(register, boundary) for boundary in update.boundaries]
             if update.warning:
@@ -175,6 +213,10 @@ class MeterStore:
             self._written_ms = at_ms
             return self._write(boundaries, remarks)
         return []
+
+    def get_fault(self) -> str:
+        """Return why the latest messages are no news of the meter, or an empty string."""
+        return describe_fault(self._states, self._limits)
 
     def clock_moved(self, before_ms: int, now_ms: int) -> None:
         """Redistribute the energy that was counted while the clock was wrong.
@@ -192,8 +234,8 @@ class MeterStore:
                 self._states[register] = rewind(
                     state, Boundary(row[0], row[1], bool(row[2]), False)
                 )
-            elif now_ms < state.last.at_ms:
-                self._states[register] = state._replace(last=Sample(now_ms, state.last.milliwh))
+            else:
+                self._states[register] = backdate(state, min(now_ms, state.last.at_ms))
         seconds = abs(now_ms - before_ms) // MS_PER_S
         direction = "ahead" if now_ms > before_ms else "back"
         with self._database:
@@ -292,7 +334,13 @@ class MeterStore:
 
     def get_problems(self) -> list[str]:
         """Return the problems that the running program, or its last run, has not resolved."""
-        return [text for (text,) in self._database.execute("SELECT text FROM problems")]
+        query = "SELECT text FROM problems WHERE component != 'names'"
+        return [text for (text,) in self._database.execute(query)]
+
+    def get_register_warning(self) -> str:
+        """Return the request to confirm doubtful registers, which does not count as a problem."""
+        query = "SELECT max(text) FROM problems WHERE component = 'names'"
+        return str(self._database.execute(query).fetchone()[0] or "")
 
     def keep_name(self, name: str) -> str:
         """Return the name of the first run, and store this one if there was none."""
@@ -300,7 +348,10 @@ class MeterStore:
         return str(self._database.execute("SELECT name FROM published_name").fetchone()[0])
 
     def totals(self) -> dict[Direction, float]:
-        """Return the cumulative energy per direction in Wh, which never decreases."""
+        """Return the cumulative energy per direction in Wh.
+
+        It decreases only if what looked like a new meter turns out to be false.
+        """
         sums: dict[Direction, float] = {}
         for register, state in self._states.items():
             total_wh = state.total_milliwh / MILLIWH_PER_WH
@@ -317,7 +368,7 @@ class MeterStore:
         ]
 
     def _write(
-        self, boundaries: Sequence[tuple[Register, Boundary]], remarks: Iterable[tuple[int, str]]
+        self, boundaries: Sequence[tuple[Register, Boundary]], remarks: Sequence[tuple[int, str]]
     ) -> list[SlotEnergy]:
         """Atomically write the registers, the slot boundaries and the slots that they change."""
         database = self._database
@@ -329,6 +380,10 @@ class MeterStore:
                     (*name, *state.last, state.total_milliwh, state.lost)
                     for name, state in self._states.items()
                 ],
+            )
+            database.executemany(
+                "INSERT OR REPLACE INTO tracking VALUES (?, ?, ?)",
+                [(*name, msgspec.json.encode(state)) for name, state in self._states.items()],
             )
             database.executemany(
                 "INSERT OR REPLACE INTO edges VALUES (?, ?, ?, ?, ?, ?)",
@@ -348,7 +403,10 @@ class MeterStore:
             }
             return [energy for start_s in sorted(starts) if (energy := self._update_slot(start_s))]
 
-    def _store_warnings(self, remarks: Iterable[tuple[int, str]]) -> None:
+    def _store_warnings(self, remarks: Sequence[tuple[int, str]]) -> None:
+        if self._log is not None:
+            for _, text in remarks:
+                self._log(text)
         database = self._database
         database.executemany("INSERT INTO remarks (at_s, text) VALUES (?, ?)", remarks)
         database.execute(
@@ -365,14 +423,15 @@ class MeterStore:
             return None  # a missing register may still report
         gone_ms = (end_s - REMOVED_AFTER_S) * MS_PER_S
         silent = any(
-            register not in after and state.last.at_ms > gone_ms
-            for register, state in self._states.items()
+            state.last.at_ms < end_s * MS_PER_S and state.seen_ms > gone_ms
+            for state in self._states.values()
         )
         energy = compute_slot_energy(start_s, before, after, silent=silent)
         if energy is None:
             return None
         stored = self._query_slots("SELECT * FROM slots WHERE start_s = ?", start_s)
-        if stored and stored[0].energy[:3] == energy[:3]:
+        # With the same energy, only a measurement that is withdrawn is worth a new version.
+        if stored and stored[0].energy in {energy, energy._replace(quality=Quality.ESTIMATED)}:
             return None
         version = stored[0].version + 1 if stored else 1
         self._database.execute(

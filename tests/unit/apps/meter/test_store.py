@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+from datetime import UTC
+
 import pytest
 
+from gridpact.apps.meter.health import describe_status
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
@@ -127,6 +131,107 @@ def test_backward_clock_jump_deletes_future_slots(store):
     store.clock_moved((START_S + 9000) * 1000, (START_S + 1000) * 1000)
     record(store, 1800, day=10.3)
     assert list_slots(store) == [(0, 100, 0, True), (1, 200, 0, True)]
+
+
+def feed(store, start_s, end_s, read, period_s=20):
+    """Record the registers that `read` returns for each time."""
+    for at_s in range(start_s, end_s, period_s):
+        record(store, at_s, **read(at_s))
+
+
+def draw_900_w(at_s):
+    """Return the registers of a home that draws 225 Wh in each slot."""
+    return {"day": 8000.001 + at_s / 4000, "sun": 700}
+
+
+@pytest.mark.parametrize("end_s", [1000, 3700], ids=["within the power limit", "above it"])
+def test_frozen_slots_are_estimated_and_sent_again(store, end_s):
+    feed(store, 0, end_s, lambda at_s: draw_900_w(min(at_s, 700)))
+    assert list_slots(store)[0] == (0, 175, 0, True)
+    store.answered((slot, "sent") for slot in store.waiting(9))
+    feed(store, end_s, 5420, draw_900_w)
+    assert list_slots(store) == [(n, 225, 0, n * 900 > end_s) for n in range(6)]
+    assert store.waiting(1)[0][1:] == (2, None)
+    rows = describe_status(store, UTC, is_running=True, has_market=False)
+    assert [label for label, _ in rows].count("Warning") == 1
+
+
+def test_register_that_freezes_alone_is_estimated(store):
+    def read(at_s):
+        return draw_900_w(0 if at_s < 9000 else at_s) | {"sun": 700 + at_s / 4000}
+
+    feed(store, 0, 9100, read)
+    assert list_slots(store) == [(n, 225, 225, False) for n in range(10)]
+
+
+@pytest.mark.parametrize("period_s", [20, 300, 3600])
+def test_home_that_draws_nothing_for_hours_stays_measured(store, period_s):
+    """A battery covers three hours, and then a heater of 900 W starts."""
+    feed(store, 0, 18_001, lambda at_s: draw_900_w(max(at_s, 10_800)), period_s)
+    assert list_slots(store)[:12] == [(n, 0, 0, True) for n in range(12)]
+    assert store.remarks(0) == []
+
+
+def test_register_with_whole_kwh_stays_measured(store):
+    feed(store, 0, 9001, lambda at_s: {"day": 8000 + at_s // 4000})
+    assert list_slots(store) == [(n, 1000 * (n in {4, 8}), 0, True) for n in range(10)]
+
+
+def test_zeros_are_silence_and_a_fault_until_the_meter_returns(store):
+    feed(store, 0, 1000, draw_900_w)
+    feed(store, 1000, 7200, lambda _: {"day": 0, "sun": 0})
+    assert store.get_fault()
+    assert (len(list_slots(store)), store.last_s()) == (1, START_S + 980)
+    feed(store, 7200, 8101, draw_900_w)
+    assert list_slots(store) == [(n, 225, 0, n in {0, 8}) for n in range(9)]
+    assert not store.get_fault()
+
+
+def test_zeros_before_the_first_true_reading_are_no_base(store):
+    feed(store, 0, 40, lambda _: {"day": 0, "sun": 0})
+    feed(store, 36_000, 36_901, lambda at_s: draw_900_w(at_s) | {"day": 300 + at_s / 4000})
+    assert store.totals() == {Direction.IMPORT: 225, Direction.EXPORT: 0}
+
+
+def test_register_that_fails_alone_leaves_the_others_counting(store):
+    feed(store, 0, 1000, draw_900_w)
+    feed(store, 1000, 12_000, lambda at_s: draw_900_w(at_s) | {"sun": 0})
+    assert list_slots(store)[:8] == [(n, 225, 0, n == 0) for n in range(8)]
+    assert store.get_fault()
+
+
+def test_standstill_of_a_day_is_estimated(store):
+    feed(store, 0, 86_401, lambda _: draw_900_w(0), 1800)
+    assert {slot[3] for slot in list_slots(store)} == {True}
+    assert not store.get_fault()
+    feed(store, 88_200, 91_801, lambda _: draw_900_w(0), 1800)
+    assert list_slots(store) == [(n, 0, 0, False) for n in range(102)]
+    assert store.get_fault()
+
+
+@pytest.mark.parametrize("back_s", [2700, 36_000], ids=["at once", "after a gap"])
+def test_return_of_the_old_value_undoes_an_exchange_after_a_crash(tmp_path, back_s):
+    """The device counts from zero by itself, until it finds its meter again."""
+    path, lines = tmp_path / "meter.sqlite", []
+    with closing(MeterStore(path, LIMITS, lines.append)) as store:
+        feed(store, 0, 1000, draw_900_w)
+        feed(store, 1000, 2700, lambda at_s: {"day": (at_s - 1000) / 3000, "sun": 0})
+    assert len(lines) == 2
+    with closing(MeterStore(path, LIMITS)) as store:
+        feed(store, back_s, back_s + 1, draw_900_w)
+        assert list_slots(store) == [(n, 225, 0, n == 0) for n in range(back_s // 900)]
+
+
+def test_store_of_an_earlier_version_continues_during_a_freeze(tmp_path):
+    path = tmp_path / "meter.sqlite"
+    with closing(MeterStore(path, LIMITS)) as store:
+        feed(store, 0, 9000, lambda at_s: draw_900_w(min(at_s, 1000)))
+        store._database.execute("DROP TABLE tracking")
+    with closing(MeterStore(path, LIMITS)) as store:
+        feed(store, 9000, 9040, draw_900_w)
+        slots = list_slots(store)
+    assert sum(slot[1] for slot in slots) == 2250
+    assert [slot[3] for slot in slots] == [True] + [False] * 9
 
 
 def test_foreign_file_and_newer_format_are_rejected(tmp_path):
