@@ -119,7 +119,7 @@ class RegisterFinder:
                 readings.warning = (
                     f"{doubt} The registers are still recorded as before. To confirm them, put "
                     f"these lines into [source] and restart:\n{confirmation}\n"
-                    f"To change them: {request}"
+                    f"You can also choose others. {request}"
                 )
         return readings
 

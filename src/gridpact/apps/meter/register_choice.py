@@ -35,9 +35,9 @@ class RegisterChoice:
         if not readings or (readings.is_doubtful and not self._is_tracked(readings)):
             return NoReading(readings.question, is_fault=False) if readings.question else {}
         if readings.warning:
-            self._health.report("registers", readings.warning)
+            self._health.report("names", readings.warning)
         elif not readings.is_doubtful:
-            self._health.clear("registers", "Import and export registers are both present.")
+            self._health.clear("names", "Import and export registers are both present.")
         # Waiting for a reading keeps a mistyped name from retiring the right register.
         if not self._recorded and isinstance(self._source, RegisterNames):
             stored = self._store.registers()

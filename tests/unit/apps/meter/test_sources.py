@@ -83,11 +83,17 @@ def test_http_source_polls_a_device():
 
 @pytest.mark.parametrize(
     ("status", "body", "message"),
-    [(500, b"", "500 Internal"), (200, b'{"power": 1}', "contains no known register")],
+    [(500, b"", "500 Internal"), (200, b"{}", "contains no known register")],
 )
 def test_http_failure_is_reported(status, body, message):
     with serve_responses((status, body)) as url, pytest.raises(SourceError, match=message):
         read_first(Http(url=url))
+
+
+def test_http_source_keeps_polling_a_device_with_unknown_registers():
+    with serve_responses((200, b'{"a": 1, "b": 2}'), (200, b'{"E_in": 3}')) as url:
+        readings = read_first(Http(url=url, every_s=0), count=2)
+    assert readings == [[], [(Direction.IMPORT, "E_in", 3000)]]
 
 
 def test_file_source_reads_appended_lines(tmp_path):
@@ -120,16 +126,16 @@ def test_messages_without_a_known_register_are_reported_once(tmp_path):
     async def listen():
         async with asyncio.timeout(HANG_S):
             running = asyncio.ensure_future(run_meter(read_meter(settings), lines.append))
-            while len(lines) < 2:
+            while not any(line.startswith("first reading") for line in lines):
                 await asyncio.sleep(0.01)
                 with log.open("a") as file:
-                    file.write('{"power": 1}\n' * 2 + '{"SML": {"E_in": 3}}\n')
+                    file.write('{"power": 1}\n' * 4 + '{"SML": {"E_in": 3}}\n')
             running.cancel()
             await asyncio.wait([running])
 
     asyncio.run(listen())
-    assert "no known register" in lines[0]
-    assert lines[1].startswith("first reading: import 3.000 kWh")
+    assert '"power" is 1' in lines[1]
+    assert lines[2].startswith("first reading: import 3.000 kWh")
 
 
 @pytest.fixture
