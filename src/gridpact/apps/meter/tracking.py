@@ -26,9 +26,12 @@ from gridpact.apps.meter.registers import (
     start_tracking,
 )
 from gridpact.apps.meter.slots import Register
-from gridpact.core.units import MS_PER_DAY, MS_PER_S, SECONDS_PER_HOUR
+from gridpact.core.units import MS_PER_DAY
 
-_HOUR_MS = SECONDS_PER_HOUR * MS_PER_S
+_MINUTE_MS = 60_000
+_HOUR_MS = 60 * _MINUTE_MS
+_MAX_PERIOD_MS = 330_000
+"""Longest interval in which a starting load is told from a catch-up; Tasmota's is 300 s."""
 
 
 class _Meter(NamedTuple):
@@ -133,6 +136,8 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
         return _accept(state, sample, meter, limits)
     if not _can_continue(state, suspect, limits) or not is_plausible(suspect, sample, limits):
         warning = f"ignored an implausible reading of {format_kwh(suspect.milliwh)}"
+        if minutes := (suspect.at_ms - state.last.at_ms) // _MINUTE_MS:
+            warning += f"; the last valid one was {minutes} min older"
         ignored = Update(state._replace(suspect=None), warning=warning)
     elif suspect.milliwh > state.last.milliwh:
         return _confirm_rise(state, suspect, sample, limits)
@@ -170,12 +175,17 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
     period_ms = min(rise.at_ms - state.last.at_ms, next_ms, state.period_ms)
     load_milliwh = max(0, sample.milliwh - rise.milliwh) * period_ms // next_ms
     is_load = increase <= _get_tolerance(state, rise) + load_milliwh * 3 // 2
-    if is_load or state.last.at_ms - since_ms <= MAX_MEASURED_GAP_MS:
+    if state.last.at_ms - since_ms <= MAX_MEASURED_GAP_MS or (
+        is_load and period_ms <= _MAX_PERIOD_MS
+    ):
         update = advance(state, rise, limits)
+    elif is_load:  # An hourly meter's rise can hide a catch-up, so its zeros are only probable.
+        update = redistribute(state, since_ms, state.last, limits)
+        update = update.then(advance(update.state, rise, limits))
     else:
         update = redistribute(state, since_ms, rise, limits)
         if update.boundaries:
-            minutes = (rise.at_ms - since_ms) // (60 * MS_PER_S)
+            minutes = (rise.at_ms - since_ms) // _MINUTE_MS
             warning = (
                 f"the register stood still for {minutes} minutes and then rose by "
                 f"{format_kwh(increase)} at once; the slots of that time are estimated"

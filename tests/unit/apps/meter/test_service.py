@@ -31,7 +31,7 @@ def read_messages(folder, monkeypatch, *messages):
     async def deliver(source, _):
         finder = RegisterFinder(source)
         for time_s, import_kwh in messages:
-            yield finder.find(json.dumps({"at": time_s, "E_in": import_kwh}).encode())
+            yield finder.find(json.dumps({"at": time_s, "E_in": import_kwh, "E_out": 0}).encode())
         raise EOFError
 
     monkeypatch.setattr(Mqtt, "readings", deliver)
@@ -54,6 +54,15 @@ def test_a_message_without_a_credible_time_is_reported_and_ignored(tmp_path, mon
     assert (slots, len(problems)) == ([], 1)
     slots, problems = read_messages(tmp_path, monkeypatch, (NOON_S + 900, 5.1))
     assert (slots, problems) == ([(NOON_S, 100)], [])
+
+
+def test_a_lost_meter_is_logged_once_and_is_a_problem_until_it_returns(
+    tmp_path, monkeypatch, capsys
+):
+    zeros = [(NOON_S + 60 * minute, 0) for minute in range(1, 15)]
+    slots, (problem,) = read_messages(tmp_path, monkeypatch, (NOON_S, 5), *zeros)
+    assert (slots, capsys.readouterr().out.splitlines()[1:]) == ([], [problem])
+    assert read_messages(tmp_path, monkeypatch, (NOON_S + 900, 5.1)) == ([(NOON_S, 100)], [])
 
 
 def test_responses_do_not_pile_up_in_the_meter_program(tmp_path, monkeypatch):

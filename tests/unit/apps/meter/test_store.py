@@ -166,9 +166,9 @@ def test_register_that_freezes_alone_is_estimated(store):
 
 @pytest.mark.parametrize("period_s", [20, 300, 3600])
 def test_home_that_draws_nothing_for_hours_stays_measured(store, period_s):
-    """A battery covers three hours, and then a heater of 900 W starts."""
+    """A battery covers three hours, and then 900 W start. An hourly meter may have been frozen."""
     feed(store, 0, 18_001, lambda at_s: draw_900_w(max(at_s, 10_800)), period_s)
-    assert list_slots(store)[:12] == [(n, 0, 0, True) for n in range(12)]
+    assert list_slots(store)[:12] == [(n, 0, 0, period_s <= 300) for n in range(12)]
     assert store.remarks(0) == []
 
 
