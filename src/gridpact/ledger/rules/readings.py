@@ -24,6 +24,7 @@ from gridpact.ledger.rules.interfaces import Call, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters, find_meter
 from gridpact.ledger.rules.terms import ReadingSource, TermsHistory, is_real_market, terms_key
+from gridpact.ledger.rules.timetable import estimates_early
 from gridpact.ledger.rules.transactions import (
     BatchPayload,
     ReadingPayload,
@@ -209,6 +210,15 @@ class _Report:
         for meter in position.meters:
             ranked = [reading for reading in readings if reading.meter == meter.meter]
             if len(ranked) > 1:
+                ranked = self._drop_early_estimates(position.start_s, ranked)
                 ranked = rank_readings(ranked, meter.reporter if terms is None else None)
             billed += ranked[:1]
         return billed
+
+    def _drop_early_estimates(self, start_s: int, readings: list[Reading]) -> list[Reading]:
+        """Remove the substitutes that nobody would have sent if the device had been punctual."""
+        draft, version = self._call.draft, rules_version(self._call.rules, self._call.draft)
+        has_device = any(item.sender == item.meter for item in readings)
+        if not (has_device and estimates_early(draft, self._body.market, start_s, version)):
+            return readings
+        return [r for r in readings if r.sender == r.meter or r.quality != Quality.SUBSTITUTED]

@@ -6,17 +6,19 @@ from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta, tzinfo
 from functools import lru_cache
 
-from gridpact.core.model import Quality
+from gridpact.core.model import Quality, SlotReadings
 from gridpact.ledger.days.day_files import read_day_file, sum_points
-from gridpact.ledger.days.trading import TradedDay, TradedSlot, traded_key
+from gridpact.ledger.days.trading import TradedDay, traded_key
 from gridpact.ledger.days.types import DayEnergy, energy_key
+from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.settlement import registers_of
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.duty import Context
 
 _Versions = dict[str, tuple[int, int]]
-"""Version of the imported readings and number of settled slots, by day."""
+"""Version of the imported readings and number of measured slots, by day."""
 
 
 @lru_cache(maxsize=1)
@@ -39,17 +41,31 @@ def _read_versions(
     for day, starts in days:
         imported = state.get(energy_key(member, market, day), DayEnergy)
         version = imported.version if imported else 0
-        # A fully settled day gets no further slots, and its record is slow to decode.
+        # A fully measured day gets no further slots, and its record is slow to decode.
         if known.get(day) == (version, len(starts)):
             versions[day] = known[day]
         else:
-            versions[day] = version, len(_list_settled(state, member, market, day))
+            versions[day] = version, len(_list_measured(state, member, market, day))
     return versions
 
 
-def _list_settled(state: StateReader, member: str, market: str, day: str) -> list[TradedSlot]:
+def _list_measured(state: StateReader, member: str, market: str, day: str) -> list[SlotEnergy]:
+    """Return the settled slots that are measured.
+
+    Estimates would teach the agent that a dead meter means a quiet household.
+    """
     traded = state.get(traded_key(member, market, day), TradedDay)
-    return traded.slots if traded else []
+    slots = []
+    for slot in traded.slots if traded else ():
+        import_wh, export_wh = slot.import_wh, slot.export_wh
+        if slot.estimated:
+            # A late reading enters the day's record only when the day becomes final.
+            late = state.get(position_key("readings", member, market, slot.start_s), SlotReadings)
+            if late is None or any(item.quality != Quality.MEASURED for item in late.readings):
+                continue
+            export_wh, import_wh = registers_of(late.readings)
+        slots.append(SlotEnergy(slot.start_s, import_wh, export_wh, Quality.MEASURED))
+    return slots
 
 
 class LedgerHistory:
@@ -80,7 +96,4 @@ class LedgerHistory:
                 for start_s, reading in zip(starts, readings, strict=True):
                     yield SlotEnergy(start_s, reading.import_wh, reading.export_wh, measured)
             else:
-                settled = _list_settled(view, member, market.market, day)
-                # Estimates would teach the agent that a dead meter means a quiet household.
-                for slot in (slot for slot in settled if not slot.estimated):
-                    yield SlotEnergy(slot.start_s, slot.import_wh, slot.export_wh, measured)
+                yield from _list_measured(view, member, market.market, day)

@@ -9,14 +9,16 @@ from datetime import date, timedelta, tzinfo
 from itertools import chain, islice
 
 from gridpact.community.views.energy.day_source import DaySource, read_memberships
-from gridpact.community.views.energy.day_table import SOLD
+from gridpact.community.views.energy.day_table import QUALITY, SOLD
 from gridpact.community.views.energy.public_sums import sum_public_rows
 from gridpact.community.views.energy.shared_days import divide_shared_day
 from gridpact.community.views.energy.traded_days import divide_traded_day
+from gridpact.community.views.energy.types import SlotQuality
 from gridpact.core.text.times import zone_of
 from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import day_key
-from gridpact.ledger.rules.terms import get_terms_on
+from gridpact.ledger.rules.terms import ReadingSource, get_terms_on
+from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.agents.contract import list_coming_plans
 from gridpact.operations.agents.scarcity import (
@@ -57,16 +59,25 @@ def _read_sums(store: LedgerStore, day: str, zone: tzinfo) -> list[PublicSum]:
     records = [store.encoded_value(key(market, day)) for key in (day_prices_key, day_key)]
     if not any(records):
         return []
-    version = (store.folder, day, *records)
+    awaits_devices = _awaits_devices(StoreView(store), market, day)
+    version = (store.folder, day, awaits_devices, *records)
     if (sums := _cache.get(version)) is None:
         if len(_cache) > 2 * AGE_MAX_DAYS:
             _cache.clear()
         # A view keeps every value that it has read, so each day gets its own.
-        sums = _cache[version] = _compute_sums(StoreView(store), day, zone)
+        sums = _cache[version] = _compute_sums(StoreView(store), day, zone, awaits_devices)
     return sums
 
 
-def _compute_sums(view: StoreView, day: str, zone: tzinfo) -> list[PublicSum]:
+def _awaits_devices(view: StoreView, market: str, day: str) -> bool:
+    """Return whether late readings of devices can still replace a day's estimates."""
+    terms, schedule = get_terms_on(view, market, day), view.get(schedule_key(market), Schedule)
+    if terms is None or schedule is None or terms.readings != ReadingSource.DEVICES:
+        return False
+    return any(unfinished.day == day for unfinished in schedule.days)
+
+
+def _compute_sums(view: StoreView, day: str, zone: tzinfo, only_measured: bool) -> list[PublicSum]:
     prices = view.get(day_prices_key(view.genesis.markets[0].market, day), DayPrices)
     starts_s = [slot.start_s for slot in prices.slots] if prices else []
     source = DaySource(view, day, zone, read_memberships(view), starts_s, {}, {})
@@ -77,4 +88,9 @@ def _compute_sums(view: StoreView, day: str, zone: tzinfo) -> list[PublicSum]:
     else:
         table, _ = divide_traded_day(source)
     columns = sum_public_rows(table)[:SOLD].T.tolist()
-    return [PublicSum(*span, *sums) for span, sums in zip(table.times, columns, strict=True)]
+    slots = zip(table.times, columns, table.sum_members()[QUALITY], strict=True)
+    return [
+        PublicSum(*span, *sums)
+        for span, sums, quality in slots
+        if quality == SlotQuality.MEASURED or not only_measured
+    ]
