@@ -26,6 +26,7 @@ from tests.support.grid_cases import GRID_BODIES, GRID_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.limit_cases import LIMIT_BODIES, LIMIT_VALUES
 from tests.support.move_cases import MOVE_BODIES, MOVE_VALUES
+from tests.support.override_cases import OVERRIDE_BODIES, OVERRIDE_VALUES
 from tests.support.oversight_cases import OVERSIGHT_BODIES, OVERSIGHT_VALUES
 from tests.support.own_price_cases import OWN_PRICE_BODIES, OWN_PRICE_VALUES
 from tests.support.parent_cases import PARENT_BODIES, PARENT_VALUES
@@ -464,6 +465,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **MOVE_BODIES,
     **FUEL_BODIES,
     **OWN_PRICE_BODIES,
+    **OVERRIDE_BODIES,
     **SUPPLY_BODIES,
     Kind.BARRIER: (Barrier(12), None),
     Kind.CONTRACT: (ContractBody("bi", SLOT, TIME_MS), SignedTerms(AGREED, bytes(64))),
@@ -798,7 +800,7 @@ for stored in (
     case(stored)
 for stored in (*SUCCESSION_VALUES, *MOVE_VALUES, *SUPPLY_VALUES, *LIMIT_VALUES, *OVERSIGHT_VALUES):
     case(stored)
-for stored in (*FUEL_VALUES, *OWN_PRICE_VALUES):
+for stored in (*FUEL_VALUES, *OWN_PRICE_VALUES, *OVERRIDE_VALUES):
     case(stored)
 case(Claim(Kind.DEPOSIT, TIME_MS, encode(Deposit("ann", TIME_MS)), encode(MoneyPayload(1, ""))))
 case(Endorsement([[b"val-1", encode(MovePhase("lv1", 7, Phase.CLOSED, SLOT, 1, SLOT))]]))

@@ -26,6 +26,7 @@ from tests.support import (
     lifecycle_cases,
     limit_cases,
     move_cases,
+    override_cases,
     oversight_cases,
     own_price_cases,
     parent_cases,
@@ -826,6 +827,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     *((k.name.lower(), move_cases.list_rows(k, row(k))) for k in move_cases.MOVE_BODIES),
     *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in fuel_cases.ROWS.items()),
     ("own_prices", own_price_cases.list_rows(row(Kind.OWN_PRICES), Odd(1))),
+    ("override_devices", override_cases.list_rows(row(Kind.OVERRIDE_DEVICES))),
 ]
 BY_KIND = (lifecycle_cases, grid_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases, erasure_cases, succession_cases, supply_cases, limit_cases)
@@ -846,6 +848,7 @@ WORLDS |= {
 }
 WORLDS |= dict.fromkeys(("rating", "order_batch"), world_with_rules_9)
 WORLDS["own_prices"] = fuel_cases.world
+WORLDS["override_devices"] = override_cases.world
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 

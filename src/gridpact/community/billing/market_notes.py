@@ -6,18 +6,22 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.carbon_sources import read_grid_sources
+from gridpact.community.office import MARKET
 from gridpact.core.model.certificates import DailyUse
-from gridpact.core.text.translation import Energy, Message, Money
+from gridpact.core.text.translation import DayRange, Energy, Message, Money
 from gridpact.core.units import UG_PER_KG, money_nano
+from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.carbon.corrections import corrected_carbon_key, read_corrected_carbon
 from gridpact.ledger.carbon.intensities import intensities_key
 from gridpact.ledger.certificates.keys import use_key
+from gridpact.ledger.days.overrides import is_device_overridden
 from gridpact.ledger.days.trading import PRO_RATA_SINCE
 from gridpact.ledger.rules.own_prices import OwnPrices, own_prices_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
+    from datetime import date
 
     from gridpact.community.billing.drafts import Kind, Row
     from gridpact.community.invoicing.types import Day
@@ -35,6 +39,32 @@ def note_market(
         yield from _note_grid_energy(office, member, kind, days)
     if kind == "invoice":
         yield from _note_origin(office, member, days)
+    billed = [day.day for day in days]
+    for first, last in {(row.first_day, row.last_day) for row in rows}:
+        if first and last:  # A correction names its own days.
+            billed += days_between(first, last)
+    yield from note_replaced_days(office, member, billed)
+
+
+def note_replaced_days(office: Office, member: str, days: Iterable[date]) -> Iterator[Message]:
+    """Name those days on which imported readings replace the member's device, if there are any."""
+    view = office.view
+    replaced = {day for day in days if is_device_overridden(view, MARKET, member, str(day))}
+    if not replaced:
+        return
+    first, last = min(replaced), max(replaced)
+    if len(replaced) > (last - first).days:
+        yield Message(
+            "For {days}, the grid operator's readings replace those of your meter reader.",
+            days=DayRange(first, last),
+        )
+    else:
+        yield Message(
+            "On {replaced} days within {days}, the grid operator's readings replace those of your "
+            "meter reader.",
+            replaced=len(replaced),
+            days=DayRange(first, last),
+        )
 
 
 def _note_grid_energy(

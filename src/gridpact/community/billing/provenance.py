@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.billing.bill_items import get_day, get_purpose
 from gridpact.community.invoicing.readings_claim import ReadingsClaim
 from gridpact.community.settings.billing_calendar import parse_first_day
+from gridpact.ledger.days.overrides import OVERRIDE
 from gridpact.ledger.kernel.key_parts import parse_namespace
 from gridpact.ledger.kernel.proofs import read_proof
 from gridpact.ledger.oversight.types import PROVENANCE, DayProvenance, Provenance, provenance_key
@@ -106,6 +107,13 @@ def add_claim(office: Office, document: Document, days: Days) -> Document:
     has_devices = any(
         not office.is_shared(date.fromisoformat(day))
         and office.terms.on(day).readings == ReadingSource.DEVICES
+        and not _are_all_replaced(office, date.fromisoformat(day))
         for day in (unconfirmed if days else (str(item.day) for item in document.days))
     )
     return replace(document, readings=replace(count_days(days), has_devices=has_devices))
+
+
+def _are_all_replaced(office: Office, day: date) -> bool:
+    """Return whether imported readings replace the devices of all members on a billed day."""
+    replaced = office.entries.summarize_day(OVERRIDE, day, frozenset)
+    return bool(replaced) and replaced >= office.entries.summarize_day("member-day", day, frozenset)

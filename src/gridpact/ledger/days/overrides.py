@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from gridpact.core.codec import Quantity, Wire
+from gridpact.core.codec import PositiveQuantity, Quantity, Wire
 from gridpact.ledger.days.types import ReportDay
 from gridpact.ledger.rules.terms import StateReader
 
@@ -12,6 +12,9 @@ OVERRIDE, OVERRIDES_SINCE = "device-override", 10
 
 class OverrideDevices(ReportDay, frozen=True):
     """Lets the stored readings of a member's day, with this version, replace its devices'."""
+
+    version: PositiveQuantity
+    """Version of the stored readings that the office has compared with the devices'."""
 
 
 class DeviceOverride(Wire, frozen=True):

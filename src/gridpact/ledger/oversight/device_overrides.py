@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from gridpact.core.model import Verdict
-from gridpact.ledger.days.closure import has_day_ended
 from gridpact.ledger.days.overrides import (
     DeviceOverride,
     OverrideDevices,
@@ -21,14 +20,12 @@ def override_devices(call: Call, body: OverrideDevices, _: None) -> Verdict:
 
     The partners get a notice of each version, unless the witness confirms it.
 
-    Rejections: UNKNOWN_MARKET unless the market has terms, DAY_ENDED, VERSION_STALE unless the
-    imported readings have this version.
+    Rejections: UNKNOWN_MARKET unless the market has terms; VERSION_STALE unless readings of this
+    version are stored, which those of a day that has ended are not.
     """
     draft, market, member, day = call.draft, body.market, body.participant, body.day
     if not is_real_market(draft, market):
         return Verdict.UNKNOWN_MARKET
-    if has_day_ended(draft, market, day):
-        return Verdict.DAY_ENDED
     stored = draft.get(energy_key(member, market, day), DayEnergy)
     if stored is None or stored.version != body.version:
         return Verdict.VERSION_STALE

@@ -29,6 +29,7 @@ from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_wi
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.limit_cases import LIMIT_BODIES
 from tests.support.move_cases import MOVE_BODIES
+from tests.support.override_cases import OVERRIDE_BODIES
 from tests.support.oversight_cases import OVERSIGHT_BODIES
 from tests.support.own_price_cases import OWN_PRICE_BODIES
 from tests.support.parent_cases import PARENT_BODIES
@@ -235,6 +236,7 @@ def bodies() -> dict[Kind, Wire]:
         *(bench.write("ann", kind, *written) for kind, written in MOVE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in FUEL_BODIES.items()),
         bench.write("ann", Kind.OWN_PRICES, *OWN_PRICE_BODIES[Kind.OWN_PRICES]),
+        bench.write("ann", Kind.OVERRIDE_DEVICES, *OVERRIDE_BODIES[Kind.OVERRIDE_DEVICES]),
         *(bench.write("ann", kind, *written) for kind, written in ERASURE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in SUPPLY_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in CHAIN_BODIES.items()),

@@ -39,6 +39,7 @@ from tests.support.ledger_harness import (
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.limit_cases import LIMIT_BODIES
 from tests.support.move_cases import MOVE_BODIES
+from tests.support.override_cases import OVERRIDE_BODIES
 from tests.support.oversight_cases import OVERSIGHT_BODIES
 from tests.support.own_price_cases import OWN_PRICE_BODIES
 from tests.support.parent_cases import PARENT_BODIES
@@ -182,6 +183,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.UNIT_LIMITS: {Role.OPERATOR},
     Kind.RATING: {Role.OPERATOR},
     Kind.OWN_PRICES: {Role.MEMBER},
+    Kind.OVERRIDE_DEVICES: {Role.METERING_OPERATOR},
     Kind.FUEL: {Role.OPERATOR},
     Kind.INTENSITIES: {Role.OPERATOR},
     Kind.METER_SERVICE: {Role.OPERATOR},
@@ -216,7 +218,7 @@ MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
-WRITTEN |= GRID_BODIES | MOVE_BODIES | FUEL_BODIES | OWN_PRICE_BODIES
+WRITTEN |= GRID_BODIES | MOVE_BODIES | FUEL_BODIES | OWN_PRICE_BODIES | OVERRIDE_BODIES
 WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES | SUCCESSION_BODIES
 WRITTEN |= SUPPLY_BODIES | LIMIT_BODIES | SEAT_KEY_BODIES | ELECTION_BODIES
 WRITTEN |= PARENT_BODIES | OVERSIGHT_BODIES

@@ -31,8 +31,10 @@ from gridpact.apps.web.member.schedule import offers_schedule
 from gridpact.apps.web.member.supplier_form import handle_supplier_form
 from gridpact.apps.web.member.supply.signing import open_reader
 from gridpact.apps.web.member.trading.supplier import find_supplier_terms
+from gridpact.community.billing.market_notes import note_replaced_days
 from gridpact.community.views.members.meters import list_meters
 from gridpact.community.views.readings.devices.silence import bills_devices
+from gridpact.energy.tables.calendar import days_between
 
 
 @get("/me", guards=MEMBERS_ONLY, sync_to_thread=True)
@@ -53,6 +55,10 @@ def show_overview(
     rows = list_rows(context) if money else []
     with context.folder.read_ledger() as ledger:
         has_billed_device = person is not None and bills_devices(ledger, context.today)
+    replaced = []
+    if view and has_billed_device:
+        days = days_between(view.period.first, view.period.last)
+        replaced = list(note_replaced_days(context.community.read().office, context.member, days))
     return render(
         request,
         "member/overview.html",
@@ -66,6 +72,7 @@ def show_overview(
         device=check_device(context) if person and not is_refresh else None,
         meter=check_silence(context, context.member),
         has_billed_device=has_billed_device,
+        replaced=replaced,
         split=reader.read_split(),
         view=view,
         best_time=find_best_time(context) if consumes and not has_left else None,

@@ -101,6 +101,15 @@ _NOTES = (
         total=_VALUE,
     ),
     Message(
+        "For {days}, the grid operator's readings replace those of your meter reader.", days=_VALUE
+    ),
+    Message(
+        "On {replaced} days within {days}, the grid operator's readings replace those of your "
+        "meter reader.",
+        replaced=_VALUE,
+        days=_VALUE,
+    ),
+    Message(
         "Not charged here, for comparison only: {energy} from the grid, about {amount}. "
         "Your own supplier bills this energy.",
         energy=_VALUE,

@@ -64,6 +64,12 @@ def write_document(language, country, currency):
             location=Decimal("1234.5"),
             market=Decimal(0),
         ),
+        say(
+            "On {replaced} days within {days}, the grid operator's readings replace those of your "
+            "meter reader.",
+            replaced=3,
+            days=DayRange(date(2026, 12, 20), date(2027, 1, 1)),
+        ),
         *map(translator.render, GridSources(["No interval lacks a value."], 2976, 1).describe()),
         "Ab Mai: neue Preise, 1,5 ct weniger",
     )

@@ -119,7 +119,7 @@ _REMEDIES = {
     "device_readings_differ": (
         Message("A billed device differs from the file"),
         Message("Replace readings"),
-        "/office/questions/replace",
+        "/office/readings/devices",
     ),
     "gross_values": (
         Message("Does a plant have its own grid connection?"),

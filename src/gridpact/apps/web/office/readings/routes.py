@@ -4,7 +4,14 @@ from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.framework.site import Part
-from gridpact.apps.web.office.readings import estimates, inbox, mapping, overview, upload
+from gridpact.apps.web.office.readings import (
+    estimates,
+    inbox,
+    mapping,
+    overview,
+    replacement,
+    upload,
+)
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
 
 
@@ -20,6 +27,8 @@ def build_part(community: Community) -> Part:
         mapping.save_mapping,
         estimates.preview_estimates,
         estimates.store_estimates,
+        replacement.preview_replacement,
+        replacement.replace_readings,
         inbox.check_inbox,
         inbox.preview_held_file,
         inbox.reject_held_file,

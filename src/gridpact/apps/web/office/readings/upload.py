@@ -35,6 +35,7 @@ from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.actions.types import Plan, Progress
 from gridpact.community.readings.amounts import DayTotals, compare_meters, sum_ledger
 from gridpact.community.readings.gaps import spans_of
+from gridpact.community.views.readings.devices.replacement import REPLACE
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message
 from gridpact.energy.metering.messages.files import is_message_file
@@ -62,6 +63,10 @@ class _Upload:
     def estimates(self) -> bool:
         return self.form.values.get("estimates", "").lower() in {"true", "1"}
 
+    @property
+    def replaces_devices(self) -> bool:
+        return self.form.values.get("devices") == REPLACE
+
     def link(self, **added: object) -> str:
         """Return the URL that previews and imports the upload, with added query parameters."""
         pairs = [(name, text) for name, texts in self.form.selections.items() for text in texts]
@@ -75,7 +80,9 @@ class _Upload:
             raise InputError([Problem("", Message("Correct the marked reading options."))])
         mapped = load_mappings(self.paths)
         while True:
-            action = ImportReadings(self.paths, self.estimates, dict(settings), mapped)
+            action = ImportReadings(
+                self.paths, self.estimates, dict(settings), mapped, self.replaces_devices
+            )
             try:
                 return action, action.plan(office, self.today)
             except AmbiguousFormatError as error:

@@ -89,8 +89,13 @@ def check_differences(office: Office, differences: Sequence[DeviceDifference]) -
         return [replace(question.finding, level=Level.WARNING) for question in questions]
     if not differences:
         return []
-    text = Message("The devices' measurements stay billed. No new difference to the file is large.")
-    command = command_line("answer", office.folder, QUESTION, REPLACE)
+    text = Message(
+        "The devices' readings stay billed, because the differences are small or you chose to keep "
+        "them."
+    )
+    periods = {item.question.rpartition(":")[0] for item in differences}
+    scope = QUESTION if len(periods) > 1 else periods.pop()
+    command = command_line("answer", office.folder, scope, REPLACE)
     advice = verbatim(f"To bill the files anyway, run `{command}`.")
     message = join_messages(" ", text, advice).in_browser(text)
     return [Finding("device_readings_kept", Level.NOTE, message)]
