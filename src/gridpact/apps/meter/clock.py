@@ -48,6 +48,8 @@ class Clock:
 
     def __init__(self) -> None:
         self.speed = 1.0
+        self.has_jumped = False
+        """Whether the clock has jumped since it was last compared with market time."""
         self._market: tuple[int, int] | None = None
         self._last = wall_ms(), monotonic_ms()
 
@@ -57,6 +59,7 @@ class Clock:
         differs = market.speed != 1 or abs(wall_ms() - now_ms) > JUMP_MS
         self._market = (now_ms, monotonic_ms()) if differs else None
         self.speed = market.speed
+        self.has_jumped = False
 
     def now_ms(self) -> int:
         """Return the present time."""
@@ -74,7 +77,9 @@ class Clock:
         last_ms, since_ms = self._last
         now_ms, monotonic_now_ms = self.now_ms(), monotonic_ms()
         self._last = now_ms, monotonic_now_ms
-        return Timestamp(now_ms, last_ms + int((monotonic_now_ms - since_ms) * self.speed))
+        timestamp = Timestamp(now_ms, last_ms + int((monotonic_now_ms - since_ms) * self.speed))
+        self.has_jumped |= timestamp.jumped
+        return timestamp
 
 
 class RequestTimer:

@@ -125,14 +125,15 @@ class Trader:
         requests = [step for step in steps if isinstance(step, Request)]
         nonce = party.nonce if party else 0
         problems = [step.what for step in steps if isinstance(step, OverdueWork)]
-        if requests and (not await self._send(server, requests, nonce) or problems):
+        agent = load_agent(market.mechanism)
+        # An agent that polls may watch the entries that it now writes, such as its acceptances.
+        if requests and (not await self._send(server, requests, nonce) or problems or agent.polls):
             await asyncio.sleep(min(1, RECHECK_S / (signer.market.speed or 1)))
             return state, nonce, 0
         if problems:
             self._health.report("orders", f"The agent could not {problems[0]}.")
         else:
             self._health.clear("orders", "The agent trades again.")
-        agent = load_agent(market.mechanism)
         period_s = RECHECK_S if agent.polls and agent.watch is None else ROUND_S
         due_s = find_next_s(state.now_s + 1, period_s, self._timer.offset)
         wakes = [step.at_s for step in steps if isinstance(step, Wake) and step.at_s > state.now_s]

@@ -76,7 +76,7 @@ class Uploader:
                 self.slot_ended.clear()
                 last_nonce, self._last_nonce = self._last_nonce, None
                 try:
-                    if signer is None or last_nonce is None or self._are_prices_due():
+                    if signer is None or last_nonce is None or self._is_time_due():
                         known, signer = signer, await self._connect(server, signer)
                         if signer is not known:
                             last_nonce = None
@@ -108,6 +108,10 @@ class Uploader:
             age_s = self._clock.now_ms() / MS_PER_S - pending[0].energy.start_s - length_s
             turn_s = self._offset * SPREAD * length_s
             await asyncio.sleep(DELIVERY_WAIT_S + (turn_s - max(0, age_s)) / speed)
+
+    def _is_time_due(self) -> bool:
+        # Only a market in real time sets the clock again.
+        return (self._clock.has_jumped and self._clock.speed == 1) or self._are_prices_due()
 
     def _are_prices_due(self) -> bool:
         # A due time that is too far ahead means that the clock was set back.
