@@ -152,6 +152,12 @@ def test_the_next_invoice_corrects_an_invoiced_month_with_vat(folder, tmp_path):
     run("ledger", "audit", folder)
 
 
+def test_a_note_counts_replaced_days_that_are_not_consecutive(template):
+    with patch("gridpact.community.billing.market_notes.is_device_overridden", return_value=True):
+        (note,) = note_replaced_days(Office.open(template), "m1", [day(28), day(30)])
+    assert note.parameters["replaced"] == 2
+
+
 def list_noticed(folder):
     notices = list_notices(Office.open(folder).view, MARKET)
     return {n.member: n.number for n in notices if n.kind == NoticeKind.REPLACED_READINGS}

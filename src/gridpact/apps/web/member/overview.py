@@ -55,8 +55,10 @@ def show_overview(
     rows = list_rows(context) if money else []
     with context.folder.read_ledger() as ledger:
         has_billed_device = person is not None and bills_devices(ledger, context.today)
+        ends = (view.period.first, view.period.last) if view and person else ()
+        had_billed_device = any(bills_devices(ledger, end) for end in ends)
     replaced = []
-    if view and has_billed_device:
+    if view and had_billed_device:
         days = days_between(view.period.first, view.period.last)
         replaced = list(note_replaced_days(context.community.read().office, context.member, days))
     return render(

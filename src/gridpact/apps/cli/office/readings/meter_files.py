@@ -144,6 +144,7 @@ def _ask_about_devices(
     for finding in other.findings:
         if finding not in planned.findings:
             typer.echo(f"  {finding}")
+    typer.echo("This can change every member's share, and the devices' readings do not return.")
     if typer.confirm("Replace the devices' readings by the files?", err=True):
         return replacing, other
     return action, planned

@@ -117,7 +117,7 @@ _REMEDIES = {
         "/office/readings",
     ),
     "device_readings_differ": (
-        Message("A billed device differs from the file"),
+        Message("A meter reader differs from the file"),
         Message("Replace readings"),
         "/office/readings/devices",
     ),
