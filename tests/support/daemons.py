@@ -1,4 +1,4 @@
-"""Debian's Exim and Caddy on loopback ports, each with a configuration of its own."""
+"""Debian's Exim, Caddy and Mosquitto on loopback ports, each with a configuration of its own."""
 
 import os
 import pwd
@@ -115,3 +115,13 @@ def run_proxy(folder, certificate, backend_port):
     environment = dict.fromkeys(("HOME", "XDG_DATA_HOME", "XDG_CONFIG_HOME"), str(folder))
     with run_daemon([program, "run"], port, PUBLIC_HOST, cwd=folder, env=environment):
         yield address
+
+
+@contextmanager
+def run_broker(folder):
+    """Run an MQTT broker that needs no login, and yield its port."""
+    program, port = _find_program("mosquitto", "mosquitto"), find_free_port()
+    path = folder / "mosquitto.conf"
+    path.write_text(f"listener {port} {HOST}\nallow_anonymous true\nuser root\nlog_dest none\n")
+    with run_daemon([program, "-c", path], port):
+        yield port

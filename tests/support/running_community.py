@@ -34,10 +34,15 @@ class Processes:
         self._logs = logs
         self._commands, self._running, self._groups = {}, {}, []
 
-    def start(self, name, *arguments, module="gridpact"):
-        """Start a command; without arguments, the one that had this name before."""
+    def start(self, name, *arguments, module="gridpact", program=None):
+        """Start a command; without arguments, the one that had this name before.
+
+        Args:
+            program: an executable to run in place of the module, such as an earlier release.
+        """
         self._commands[name] = arguments = arguments or self._commands[name]
-        command = [sys.executable, "-m", module, *map(str, arguments)]
+        launcher = [program] if program else [sys.executable, "-m", module]
+        command = [*launcher, *map(str, arguments)]
         with (self._logs / f"{name}.log").open("ab") as log:
             process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
         self._running[name] = process
@@ -63,6 +68,10 @@ class Processes:
 
     def read_log(self, name):
         return (self._logs / f"{name}.log").read_text()
+
+    def read_processor_s(self, name):
+        """Return the processor time that a running command and its children have used."""
+        return _count_ticks(self._running[name].pid) / os.sysconf("SC_CLK_TCK")
 
     @contextmanager
     def measure_usage(self):
@@ -103,6 +112,16 @@ class Processes:
         for process in self._running.values():
             process.wait()
         self._running, self._groups = {}, []
+
+
+def _count_ticks(pid):
+    folder, ticks = Path(f"/proc/{pid}"), 0
+    with suppress(OSError):  # A child or thread may have ended.
+        # These are the user and system times of the process, and of its children that have ended.
+        ticks = sum(map(int, (folder / "stat").read_text().rpartition(")")[2].split()[11:15]))
+        for path in folder.glob("task/*/children"):
+            ticks += sum(map(_count_ticks, path.read_text().split()))
+    return ticks
 
 
 def _sample_usage(usage, name, pid):

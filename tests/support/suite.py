@@ -80,6 +80,7 @@ LONG = (
     "tests/services/test_rehearsal*.py",
     "tests/services/test_demo.py",
     "tests/services/test_trading_week.py",
+    "tests/services/test_failing_meters.py",
     "tests/services/test_contract_story.py",
     "tests/services/test_engines.py",
     "tests/services/test_tutorials.py",

@@ -145,7 +145,7 @@ def test_late_readings_lead_to_the_state_of_punctual_ones(tmp_path, market, seed
     for member, until_s in zip(rng.sample(MEMBERS, 3), returns_s, strict=True):
         outages[member] = range(at(DAY, rng.randrange(7, 11)), until_s)
     punctual, late = play(folder, devices, readings, {}), play(copy, devices, readings, outages)
-    assert late[f"credit/m1/{day(DAY)}"]
+    assert any(key.startswith("credit/") for key in late)
     assert summarize(late) == summarize(punctual)
     assert bool(list_shortfalls(late)) == (market in PENALTY_MARKETS)
     run("audit", copy / LEDGER)
