@@ -22,6 +22,9 @@ Response = TypeVar("Response")
 MAX_BATCH = 500
 """Maximum number of keys or transactions that the server accepts in one request."""
 TIMEOUT_S = 30.0
+KEEP_ALIVE_S = 2.0
+"""Longest idle time of a reused connection. A request fails if the server, which waits for five
+seconds, closes the connection at that moment."""
 
 
 class ServerError(GridpactError):
@@ -71,7 +74,10 @@ class Server:
 
         self.address = address
         self._client = httpx.AsyncClient(
-            base_url=address, timeout=TIMEOUT_S, verify=create_tls_context()
+            base_url=address,
+            timeout=TIMEOUT_S,
+            verify=create_tls_context(),
+            limits=httpx.Limits(keepalive_expiry=KEEP_ALIVE_S),
         )
 
     async def __aenter__(self) -> Self:
