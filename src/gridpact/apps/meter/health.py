@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from datetime import datetime, tzinfo
 from typing import Literal
 
-from gridpact.apps.meter.store import MeterStore
+from gridpact.apps.meter.store import TOO_LATE, MeterStore
 from gridpact.core.units import SECONDS_PER_DAY, WH_PER_KWH
 
 Log = Callable[[str], None]
@@ -63,6 +63,13 @@ def describe_status(
         yield "Problem" if is_running else "Last problem", problem
     if warning := store.get_register_warning():
         yield "Warning", warning
-    warnings = store.remarks(last_s - _WARNING_DAYS * SECONDS_PER_DAY)
+    since_s = last_s - _WARNING_DAYS * SECONDS_PER_DAY
+    if late := store.count_outcomes(TOO_LATE, since_s):
+        text = (
+            f"{late} readings of the last {_WARNING_DAYS} days arrived after their day was final. "
+            "If the market bills devices, only the grid operator's file can correct them."
+        )
+        yield "Warning", text
+    warnings = store.remarks(since_s)
     for at_s, text in warnings[:_MAX_WARNINGS_SHOWN]:
         yield "Warning", f"{format_time(at_s)} {text}"

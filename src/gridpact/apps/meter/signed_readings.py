@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from gridpact.apps.client.server import MAX_BATCH, Market, Server
 from gridpact.apps.client.signer import Signer
-from gridpact.apps.meter.store import MeterStore, StoredSlot
+from gridpact.apps.meter.store import TOO_LATE, MeterStore, StoredSlot
 from gridpact.core.model import Metering, Verdict
 from gridpact.ledger.rules.keys import metering_key
 from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReading
@@ -18,7 +18,7 @@ from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReadi
 FINAL_OUTCOMES = {
     Verdict.ACCEPTED: "sent",
     Verdict.VERSION_STALE: "sent",  # the response to the first attempt was lost
-    Verdict.READING_CLOSED: "too late",
+    Verdict.READING_CLOSED: TOO_LATE,
     Verdict.UNKNOWN_SLOT: "not traded",
 }
 """Final verdicts, after which a reading is not resent; all others are retried."""

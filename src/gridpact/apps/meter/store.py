@@ -36,6 +36,8 @@ FORMAT = 1
 WRITE_INTERVAL_MS = 60_000
 BOUNDARY_RETENTION_S = 40 * SECONDS_PER_DAY
 """Retention of slot boundaries; longer than any gap that is interpolated."""
+TOO_LATE = "too late"
+"""The outcome of a reading that reached the market after its day's readings had closed."""
 REMOVED_AFTER_S = SECONDS_PER_DAY
 """A register that is silent for longer is assumed to belong to a removed device."""
 MAX_WARNINGS = 1000
@@ -274,6 +276,11 @@ class MeterStore:
         """Count the slots whose readings are pending."""
         query = "SELECT count(*) FROM slots WHERE outcome IS NULL"
         return int(self._database.execute(query).fetchone()[0])
+
+    def count_outcomes(self, outcome: str, since_s: int) -> int:
+        """Count the slots from a moment on whose submission had this outcome."""
+        query = "SELECT count(*) FROM slots WHERE start_s >= ? AND outcome = ?"
+        return int(self._database.execute(query, (since_s, outcome)).fetchone()[0])
 
     def keep_prices(self, prices: Iterable[SlotPrice]) -> None:
         """Store the market prices of slots, replacing earlier values."""

@@ -10,7 +10,7 @@ import pytest
 from gridpact.apps.meter.health import describe_status
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.slots import Register
-from gridpact.apps.meter.store import MeterStore
+from gridpact.apps.meter.store import TOO_LATE, MeterStore
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Quality
 from gridpact.operations.agents.history import Direction
@@ -244,3 +244,11 @@ def test_foreign_file_and_newer_format_are_rejected(tmp_path):
     later.close()
     with pytest.raises(InputError, match="has format 2"):
         MeterStore(tmp_path / "later.sqlite", LIMITS)
+
+
+@pytest.mark.parametrize(("outcome", "warnings"), [("sent", 0), (TOO_LATE, 1)])
+def test_status_warns_of_readings_that_came_too_late(store, outcome, warnings):
+    feed(store, 0, 2000, draw_900_w)
+    store.answered((slot, outcome) for slot in store.waiting(9))
+    rows = describe_status(store, UTC, is_running=True, has_market=True)
+    assert [label for label, _ in rows].count("Warning") == warnings

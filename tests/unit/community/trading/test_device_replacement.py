@@ -30,9 +30,12 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.readings.meter_files import ImportReadings
 from gridpact.community.billing.market_notes import note_replaced_days
+from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, MARKET, Office
 from gridpact.community.trading.market_days import plan_day_billing
 from gridpact.community.views.questions import list_questions
+from gridpact.community.views.readings.completeness import assess_days
+from gridpact.community.views.readings.devices.gaps import count_estimated_hours
 from gridpact.ledger.days.checks import Reason
 from gridpact.ledger.oversight.types import NoticeKind, list_notices
 from gridpact.node.signer.keyfile import unlock
@@ -195,3 +198,17 @@ def test_partners_get_a_notice_of_each_file_that_no_witness_confirms(tmp_path):
     bill_days(folder)
     assert list_noticed(folder)["m2"] > second["m2"]
     run("ledger", "audit", folder)
+
+
+def test_estimated_hours_are_counted_until_a_file_replaces_them(folder):
+    def count_hours():
+        office = Office.open(folder)
+        days = assess_days(office, read_people(folder), day(29), day(31), JANUARY)
+        return {member: hours for (member, _), hours in count_estimated_hours(office, days).items()}
+
+    catch_up(folder, 32)
+    measure(folder, 31, TRUE | {"m1": TRUE["m1"][:20], "m3": TRUE["m3"][:1]})
+    catch_up(folder, 33, 1)
+    assert list(count_hours().items()) == [("m3", 23), ("m1", 4)]
+    run("community", "import", folder, write_day(folder.parent, 31))
+    assert count_hours() == {}

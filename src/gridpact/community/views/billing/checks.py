@@ -33,7 +33,8 @@ from gridpact.community.readings.quality import describe_market_estimates, find_
 from gridpact.community.views.corrections.debits import check_corrected_debits
 from gridpact.community.views.members.change_requests import check_pending_requests
 from gridpact.community.views.readings.completeness import assess_days
-from gridpact.core.text.translation import DayRange, Message, Money
+from gridpact.community.views.readings.devices.gaps import describe_device_gaps
+from gridpact.core.text.translation import DayRange, Message, Money, join_messages
 from gridpact.core.units import NANO_PER_CENT, floor_divide
 from gridpact.energy.tables.calendar import days_between
 
@@ -252,7 +253,8 @@ def _check_readings(
         count=len(meters),
         period=span,
     )
-    yield Finding("estimated_values", Level.WARNING, text)
+    gaps = describe_device_gaps(office, coverage)
+    yield Finding("estimated_values", Level.WARNING, join_messages(" ", text, *gaps))
     ids = {meter.member for meter in meters}
     marks = find_marks(office, [person for person in people if person.id in ids], days)
     yield from list_findings("marked_values", Level.WARNING, marks.describe())
