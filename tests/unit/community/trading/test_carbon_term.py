@@ -16,6 +16,7 @@ from gridpact.community.office import MARKET, Office
 from gridpact.core.codec import decode, encode
 from gridpact.core.model import CarbonStatement, Verdict
 from gridpact.ledger.app.decoder import read_envelope
+from gridpact.ledger.app.genesis_files import genesis_from_bytes
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.governance.types import NO_CHANGES, Enact, Propose
@@ -54,8 +55,11 @@ def test_each_day_has_the_factor_of_its_terms(tmp_path):
     assert [item.supplied_ug for item in statements] == expected_ug
     run("ledger", "audit", folder / "ledger")
     with read_ledger(folder / "ledger") as view:
-        served = decode(TermsHistory, _build_state(folder, view, "m1").entries[terms_key(MARKET)])
+        state = _build_state(folder, view, "m1")
     # A released agent reads these.
+    served = decode(TermsHistory, state.entries[terms_key(MARKET)])
+    genesis = genesis_from_bytes(state.genesis)
+    assert (genesis.app_version, genesis.terms) == (9, served.terms[:1])
     assert [item.region for item in served.terms] == [f"{MARKET}.scarcity"] * 2 + [MARKET]
 
 

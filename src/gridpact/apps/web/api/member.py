@@ -16,6 +16,7 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import PermissionDeniedException
 from litestar.handlers import HTTPRouteHandler
 from litestar.params import JSONBody
+from msgspec.structs import replace
 
 from gridpact.apps.client import messages
 from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
@@ -39,9 +40,10 @@ from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_bytes
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Privacy, account_key
 from gridpact.ledger.kernel.key_parts import parse_last_part
+from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.suspension import is_suspended
-from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.rules.terms import EXTENSION_SINCE, TermsHistory, terms_key
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.operations.agents.contract import MemberView, is_visible, list_schedule
 from gridpact.operations.agents.forecast import HISTORY_DAYS
@@ -203,7 +205,7 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
     day = find_next_day(view)
     binding = find_binding_terms(view)
     return MemberState(
-        genesis_to_bytes(view.genesis),
+        _encode_for_agents(view.genesis),
         now_s,
         entries,
         battery,
@@ -212,6 +214,14 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
         vat_permille=_find_vat_permille(folder, member, day) if day else None,
         supplier_prices_from=max(binding.first_day, day.isoformat()) if binding and day else None,
     )
+
+
+def _encode_for_agents(genesis: Genesis) -> bytes:
+    """Encode a genesis so that the agents of 0.5.0 can read it; no agent needs what is left out."""
+    if genesis.app_version >= EXTENSION_SINCE:
+        terms = [item.remove_extension() for item in genesis.terms]
+        genesis = replace(genesis, app_version=EXTENSION_SINCE - 1, terms=terms)
+    return genesis_to_bytes(genesis)
 
 
 def _find_vat_permille(folder: Path, member: str, day: date) -> int | None:
