@@ -7,12 +7,13 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import asdict, replace
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 from stdnum import bic
 
+from gridpact.community.billing.commit_attachment import attach_commits, prove_commit
 from gridpact.community.billing.design import DESIGN, read_logo
 from gridpact.community.billing.documents import community_of
 from gridpact.community.billing.issue_log import DOCUMENTS
@@ -20,7 +21,7 @@ from gridpact.community.billing.provenance import is_provenance_proof
 from gridpact.community.invoicing.pdf import MissingFontError, write_pdf
 from gridpact.community.invoicing.received_pdf import STORED_FORM
 from gridpact.community.members.directory import read_people
-from gridpact.community.office import SETTINGS
+from gridpact.community.office import LEDGER, SETTINGS
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atomically
 from gridpact.core.text.translation import Message
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
     Job = Callable[[], Sequence[Problem]]
+    Prover = Callable[[bytes], bytes]
 
 STAGING = ".staging"
 _THREADS = 3
@@ -58,8 +60,9 @@ def stage_pdfs(
     make_folder(staging)
     try:
         parties = {person.id: person.member.party for person in read_people(office.folder)}
+        prove = cache(partial(prove_commit, office.folder / LEDGER))  # Bills share their block.
         jobs = [
-            partial(_stage_pdf, office, document, bill, parties[bill.member], staging / name)
+            partial(_stage_pdf, office, document, bill, parties[bill.member], prove, staging / name)
             for bill in bills
             for document in bill.documents
             if not (target / (name := f"{document.number}.pdf")).exists()
@@ -93,11 +96,11 @@ def _run_in_threads(jobs: Sequence[Job]) -> Generator[Sequence[Problem], None, N
 
 
 def _stage_pdf(
-    office: Office, document: Document, bill: ClosedBill, member: Party, path: Path
+    office: Office, document: Document, bill: ClosedBill, member: Party, prove: Prover, path: Path
 ) -> Sequence[Problem]:
     """Write a document's PDF, or return the reasons why it cannot be rendered."""
     try:
-        pdf = _render(office, document, bill, member)
+        pdf = _render(office, document, bill, member, prove)
     except InputError as error:
         return error.problems
     write_atomically(path, pdf, OWNER_ONLY)
@@ -113,7 +116,9 @@ def repair_bics(document: Document) -> Document:
     return replace(document, seller=seller, buyer=buyer)
 
 
-def _render(office: Office, document: Document, bill: ClosedBill, member: Party) -> bytes:
+def _render(
+    office: Office, document: Document, bill: ClosedBill, member: Party, prove: Prover
+) -> bytes:
     """Render a document, with the current text in place of any that no font can display.
 
     Version 0.1 issued such documents without a PDF. Their stored form never changes, because the
@@ -127,6 +132,8 @@ def _render(office: Office, document: Document, bill: ClosedBill, member: Party)
     # A seller's document has details of both parties, which the other one must not get.
     if office.has_partners and not document.organiser:
         attachments[STORED_FORM] = msgspec.json.encode(document)
+    if office.has_partners:
+        attachments |= attach_commits([bill.proof], prove)
     document = repair_bics(document)
     logo = read_logo(office.folder, document.logo or "")
     while True:

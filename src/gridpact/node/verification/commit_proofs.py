@@ -77,6 +77,15 @@ def prove_decision(store: LedgerStore, height: int) -> DecisionFile:
     return DecisionFile("gridpact-decision", 1, encode(record), encode(header_of(following)), proof)
 
 
+def prove_state_commit(store: LedgerStore, record: Record) -> DecisionFile:
+    """Prove that a block's market state was committed; raises like `prove_decision`.
+
+    An idle ledger ends with an empty block, which has no successor. Its own commit proves its
+    parent, whose market state it shares.
+    """
+    return prove_decision(store, record.height if record.transactions else record.height - 1)
+
+
 def complete_from(engine: str, proofs: Mapping[int, bytes], height: int) -> bytes:
     """Return a block's commit proof with all earlier membership changes, or b"" if incomplete."""
 
@@ -149,3 +158,16 @@ def check_decision(data: bytes, trusted: TrustAnchor) -> Record:
         text = f"the signatures do not form a quorum of {trusted.engine}"
         raise ProofError(f"{text}, according to the validators in the given files")
     return record
+
+
+def check_state_commit(data: bytes, record: Record, trusted: TrustAnchor) -> None:
+    """Verify the file of `prove_state_commit`; raise ProofError unless it covers this block."""
+    proved = check_decision(data, trusted)
+    signed = decode(Header, msgspec.json.decode(data, type=DecisionFile).header)
+    is_empty_child = (
+        header_of(record) == signed
+        and not record.transactions
+        and (record.genesis, record.market_root) == (proved.genesis, proved.market_root)
+    )
+    if record != proved and not is_empty_child:
+        raise ProofError(f"the commit proof is not for this version of block {record.height}")
