@@ -1,0 +1,132 @@
+"""Lookup of a document's block in the ledgers that a validator has run.
+
+Only a stored block with the same hash confirms a document. The times and heights that a document
+claims can turn "cannot be confirmed" into a rejection, but never into a confirmation.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+from datetime import UTC, date, datetime
+from enum import StrEnum
+from pathlib import Path
+from typing import NamedTuple
+
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.policy.moves import PAUSE
+from gridpact.ledger.succession.types import HANDOVER
+from gridpact.node.membership.layout import LEDGER
+from gridpact.node.storage.predecessors import list_predecessors
+from gridpact.node.storage.store import LedgerStore
+
+
+class BlockClaim(NamedTuple):
+    """The block that a document's proof names. A forger can choose every value."""
+
+    ledger: bytes
+    """Genesis hash of the block's ledger."""
+    height: int
+    block_hash: bytes
+    time_s: int
+    """Header time of the block, in Unix seconds."""
+    last_day: date
+    """Last day of the document's period."""
+
+
+class Finding(StrEnum):
+    """The result of a lookup. All but the first three contradict the document."""
+
+    CONFIRMED = "confirmed"
+    BEHIND = "behind"
+    """The block may be newer than this validator's last one."""
+    BEFORE = "before"
+    """The block may be older than this validator's first one."""
+    OTHER_LEDGER = "other-ledger"
+    OTHER_BLOCK = "other-block"
+    ENDED_LEDGER = "ended-ledger"
+    """The block's ledger had ended by a move before the block or the document's period."""
+    EARLY_BLOCK = "early-block"
+    """The block is genuine, but the period's bills were not complete in it."""
+
+    @property
+    def is_contradiction(self) -> bool:
+        """Whether an honest office cannot have issued the document."""
+        return self not in {Finding.CONFIRMED, Finding.BEHIND, Finding.BEFORE}
+
+
+def look_up_block(home: Path, claim: BlockClaim) -> Finding:
+    """Compare a block with a validator's ledgers, by reading a few rows of each.
+
+    Raises:
+        InputError: the folder holds no ledger.
+        StoreError: a ledger cannot be read.
+    """
+    with closing(LedgerStore.open(home / LEDGER, writable=False)) as store, store.one_moment():
+        if genesis_hash(store.genesis) == claim.ledger:
+            return _look_up_stored(store, claim, has_ended=False)
+        # The validators may have moved on while this one was down.
+        if store.encoded_value(PAUSE) or store.encoded_value(HANDOVER):
+            finding = Finding.BEHIND
+        else:
+            finding = _judge_unknown_ledger(store, claim)
+        predecessors = list(list_predecessors(store.folder, store.genesis))
+    for folder in predecessors:
+        with closing(LedgerStore.open(folder, writable=False)) as frozen:
+            if genesis_hash(frozen.genesis) == claim.ledger:
+                return _look_up_stored(frozen, claim, has_ended=True)
+            if finding is not Finding.BEHIND:  # The oldest ledger decides.
+                finding = _judge_unknown_ledger(frozen, claim)
+    return finding
+
+
+def _look_up_stored(store: LedgerStore, claim: BlockClaim, *, has_ended: bool) -> Finding:
+    """Look up a block of the ledger that is in this store."""
+    height = store.height()
+    if claim.height > height:
+        if has_ended:
+            return Finding.ENDED_LEDGER
+        # Header times never decrease, so a block that we still lack is not older than our last.
+        is_overtaken = height > 0 and 0 < claim.time_s < store.record(height).time_s
+        return Finding.OTHER_BLOCK if is_overtaken else Finding.BEHIND
+    if store.record_bytes(claim.height) is None:  # This ledger began from a snapshot.
+        is_possible = claim.height > 0 and not _is_after_first_block(store, claim)
+        return Finding.BEFORE if is_possible else Finding.OTHER_BLOCK
+    record = store.record(claim.height)
+    if record_hash(record) != claim.block_hash:
+        return Finding.OTHER_BLOCK
+    if _begins_after(claim.last_day, record.time_s):
+        return Finding.EARLY_BLOCK
+    return Finding.CONFIRMED
+
+
+def _judge_unknown_ledger(oldest: LedgerStore, claim: BlockClaim) -> Finding:
+    """Judge a block of a ledger that the validator has not run, given the oldest that it has."""
+    succession = oldest.genesis.succession
+    if succession is None:
+        return Finding.OTHER_LEDGER
+    # A genesis names only its direct predecessor, so any id may be that of a still older ledger.
+    if not _is_after_first_block(oldest, claim):
+        return Finding.BEFORE
+    return Finding.ENDED_LEDGER if succession.chain == claim.ledger else Finding.OTHER_LEDGER
+
+
+def _is_after_first_block(store: LedgerStore, claim: BlockClaim) -> bool:
+    """Return whether the claimed block or period is clearly later than the first stored block."""
+    base = store.base()
+    first = max(1, base.first - 1) if base else 1
+    if first > store.height():
+        return False
+    first_s = store.record(first).time_s
+    # The clock of an earlier ledger may have been ahead.
+    is_later_block = 0 < first_s < claim.time_s - SECONDS_PER_DAY
+    return is_later_block or _begins_after(claim.last_day, first_s)
+
+
+def _begins_after(day: date, time_s: int) -> bool:
+    """Return whether a day begins after a header time; False for a block without a time.
+
+    A period is invoiced after its last day, which ends after this UTC date began in every zone.
+    """
+    return time_s > 0 and day > datetime.fromtimestamp(time_s, UTC).date()
