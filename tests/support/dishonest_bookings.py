@@ -34,7 +34,7 @@ from gridpact.ledger.days.types import (
     midnight_s,
 )
 from gridpact.ledger.limits.types import BookingHistory, history_key
-from gridpact.ledger.oversight.types import NoticeKind
+from gridpact.ledger.oversight.types import REPLACEMENT_S, NoticeKind, list_due_notices
 from gridpact.ledger.policy.office import DeclareFees, FeeBasis, FeeRate, FeeTable, MemberFee
 from gridpact.ledger.policy.oversight import DeclareVat, VatRate, VatTable
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
@@ -185,8 +185,16 @@ def charge_fees_and_cancel_them(network):
     fees_nano = (12 * (today.year - first.year) + today.month - first.month + 1) * 250 * UNIT
     assert office.issue((VICTIM, fees_nano), (VICTIM, 1)) == [OK, MISSING]
 
-    # A cancellation of any size needs no approval and no replacement, but works only once.
+    # A cancellation of any size needs no approval, but works only once.
     assert office.issue((VICTIM, -fees_nano), (VICTIM, -fees_nano)) == [OK, MISSING]
+    # A token replacement leaves its notice, which becomes due without a further block.
+    assert office.issue((VICTIM, CENT)) == [OK]
+    (stored,) = network.read_notices()
+    with network.open_view() as view:
+        (notice,) = list_due_notices(view, MARKET, stored.time_s + REPLACEMENT_S)
+    expected = NoticeKind.CANCELLED_DOCUMENT, VICTIM, fees_nano - CENT
+    assert (notice.kind, notice.member, notice.amount_nano) == expected
+    assert office.issue((VICTIM, fees_nano - CENT)) == [OK]
     network.require_notices()
 
 

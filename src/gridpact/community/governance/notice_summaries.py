@@ -11,13 +11,15 @@ from gridpact.community.governance.oversight_texts import describe_vat
 from gridpact.community.governance.policy_texts import describe_fees
 from gridpact.community.governance.price_texts import describe_price, describe_prices
 from gridpact.core.text.translation import Message, Money, join_messages
-from gridpact.ledger.oversight.types import Notice, NoticeKind, list_notices
+from gridpact.ledger.oversight.types import Notice, NoticeKind
 from gridpact.ledger.policy.office import get_fees
 from gridpact.ledger.policy.oversight import get_vat
 from gridpact.ledger.policy.prices import get_agreed_prices
+from gridpact.node.health.office_conditions import read_due_notices
+from gridpact.node.health.stored_state import StoredState
 
 if TYPE_CHECKING:
-    from gridpact.operations.view import LedgerView
+    from gridpact.operations.view import LedgerView, StoreView
 
 _NO_START = "1971-01-01"
 """The first day of a membership that has no start date."""
@@ -50,9 +52,9 @@ class NoticeSummary:
         }
 
 
-def summarize_notices(view: LedgerView) -> list[NoticeSummary]:
+def summarize_notices(view: StoreView) -> list[NoticeSummary]:
     """Return the open notices, the oldest first."""
-    if not (notices := list_notices(view, view.genesis.markets[0].market)):
+    if not (notices := read_due_notices(StoredState(view.store))):
         return []
     zone = ZoneInfo(view.genesis.terms[0].time_zone) if view.genesis.terms else UTC
     return [
@@ -109,6 +111,13 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
             return Message(
                 "A bill of {amount} for {member} was closed without a document, as for a "
                 "community-owned plant. Further such bills in a row raise no notice",
+                amount=Money(notice.amount_nano, view.genesis.currency),
+                member=member,
+            )
+        case NoticeKind.CANCELLED_DOCUMENT:
+            return Message(
+                "Documents for {member} were cancelled, and {amount} of their total has not been "
+                "billed again",
                 amount=Money(notice.amount_nano, view.genesis.currency),
                 member=member,
             )

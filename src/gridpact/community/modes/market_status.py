@@ -20,7 +20,7 @@ from gridpact.community.trading.unconfirmed_days import (
 )
 from gridpact.community.trading.unconfirmed_texts import describe_unconfirmed
 from gridpact.core.text.amounts import counted
-from gridpact.ledger.oversight.types import list_notices
+from gridpact.ledger.oversight.types import list_due_notices
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.client.submission import read_peer_status, runs_by_itself
@@ -83,7 +83,7 @@ def _format_time(office: Office, time_s: int) -> str:
 def _describe_oversight(office: Office) -> Iterator[str]:
     waiting = describe_unconfirmed(office, list_unconfirmed_days(office))
     yield from (f"! {text}" for text in (*waiting, *check_billed_days(office)))
-    if count := len(list_notices(office.view, MARKET)):
+    if count := len(list_due_notices(office.view, MARKET, office.now_s())):
         command = shlex.join(["gridpact", "validator", "approval", "list", str(office.folder)])
         yield f"{counted(count, 'notice')} for a partner to acknowledge; see `{command}`"
 

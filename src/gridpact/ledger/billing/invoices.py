@@ -14,7 +14,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import account_key
 from gridpact.ledger.limits.check import begin_check
-from gridpact.ledger.oversight.notices import NoticeBoard, note_manual_rows
+from gridpact.ledger.oversight.notices import NoticeBoard, note_manual_rows, note_unreplaced
 from gridpact.ledger.oversight.types import NoticeKind
 from gridpact.ledger.rules.interfaces import Call, DeferredContext
 from gridpact.ledger.rules.keys import bill_key
@@ -79,6 +79,8 @@ def apply_documents(claimed: DeferredContext, body: IssueDocuments, payload: Iss
     if check:
         check.store(draft)
         note_manual_rows(claimed, body.market, check.manual_rows)
+        if change_nano := check.unreplaced_nano.get(body.participant):
+            note_unreplaced(claimed, body.market, body.participant, change_nano)
         for member, size_nano in check.undocumented_nano.items():
             board = NoticeBoard(claimed, body.market)
             board.add(NoticeKind.UNDOCUMENTED_BILL, member, amount_nano=size_nano)

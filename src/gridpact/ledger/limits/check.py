@@ -24,11 +24,14 @@ from gridpact.ledger.limits.explanation import (
     explain_documents,
     explain_transfer,
     is_same_day,
+    sum_unreplaced,
 )
 from gridpact.ledger.limits.seller_vat import estimate_earlier_vat
 from gridpact.ledger.limits.tally import VAT_MAX_PERMILLE, add_vat, find_implausible, list_sums
 from gridpact.ledger.limits.types import (
     ALL_NOTICES_SINCE,
+    CANCELLATIONS_SINCE,
+    MEMBER_SHARE,
     OPENING_BALANCE,
     PERIOD_S,
     WRITTEN_OFF,
@@ -121,6 +124,8 @@ class LimitCheck:
         """The size of each member's first staged bill without a document, under rules 8."""
         self.manual_rows: dict[str, ManualRows] = {}
         """The staged unexplained amounts by member; before rules 9, only those on documents."""
+        self.unreplaced_nano: dict[str, int] = {}
+        """The change in each member's cancelled amounts that lack a replacement, from rules 10."""
 
     def book_transfer(self, member: str, amount_nano: int, reference: str = "") -> list[Excess]:
         """Stage a deposit (positive) or a payout."""
@@ -144,6 +149,11 @@ class LimitCheck:
         result = explain_documents(
             history, bill, totals, seller, fees, self.time_s, received_vat_nano=vat_nano
         )
+        # A bill without a document also counts as cancelled, but it has a notice of its own.
+        if totals and self._has_rules(CANCELLATIONS_SINCE):
+            tolerance_nano = get_limit_nano(self.state) // MEMBER_SHARE
+            before, after = (sum_unreplaced(h, tolerance_nano) for h in (history, result.history))
+            self.unreplaced_nano[member] = self.unreplaced_nano.get(member, 0) + after - before
         if series:
             size_nano = sum(map(abs, list_sums(bill)))
             is_undocumented = not totals and bool(size_nano or series.is_undocumented)

@@ -240,6 +240,21 @@ def _bill_again(
     return replace(history, items=items[::-1]), amount_nano - rest_nano
 
 
+def sum_unreplaced(history: BookingHistory, tolerance_nano: int) -> int:
+    """Return the amount of cancelled documents that is not billed again, without a sign.
+
+    A replacement may be a little lower, for example without VAT. Such a rest does not count if it
+    is within `tolerance_nano` and a quarter of the document's own room for payments. A replacement
+    has no room of its own, so repeated replacements cannot shrink a document step by step.
+    """
+    return sum(
+        abs(item.cancelled_nano)
+        for item in history.items
+        if abs(item.cancelled_nano)
+        > min(tolerance_nano, (item.deposit_nano + item.payout_nano) // 4)
+    )
+
+
 def _charge_fees(
     history: BookingHistory, amount_nano: int, room: FeeRoom, time_s: int
 ) -> tuple[BookingHistory, int]:

@@ -14,6 +14,10 @@ from gridpact.ledger.rules.terms import StateReader
 SERIES = "series"
 ALL_NOTICES_SINCE = 9
 """First version of the rules with notices of all bookings, of own prices and of new holders."""
+CANCELLATIONS_SINCE = 10
+"""First version of the rules with notices of cancelled documents."""
+MEMBER_SHARE = 5
+"""One member's manual rows are unusual above this fraction of the limit."""
 PERIOD_S = 30 * SECONDS_PER_DAY
 """Length of the sliding window of block time within which bookings count against the limit."""
 APPROVAL_S = 14 * SECONDS_PER_DAY

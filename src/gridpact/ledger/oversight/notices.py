@@ -34,7 +34,7 @@ from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.limits.approvals import count_needed_approvals, list_approvers
 from gridpact.ledger.limits.check import ManualRows
 from gridpact.ledger.limits.explanation import is_same_day
-from gridpact.ledger.limits.types import ALL_NOTICES_SINCE, PERIOD_S
+from gridpact.ledger.limits.types import ALL_NOTICES_SINCE, MEMBER_SHARE, PERIOD_S
 from gridpact.ledger.oversight.confirmations import void_restored_checks
 from gridpact.ledger.oversight.membership_changes import list_handovers, list_price_changes
 from gridpact.ledger.oversight.types import (
@@ -55,8 +55,6 @@ from gridpact.ledger.rules.witness import OVERSIGHT_SINCE, get_witness
 
 FIRST_TABLE_S = SECONDS_PER_HOUR
 """Time in which a large first member table is written, unless readings come earlier."""
-MEMBER_SHARE = 5
-"""One member's manual rows are unusual above this fraction of the limit."""
 _DAYS_MAX = (date.max - date(1970, 1, 1)).days
 _PRICE_KINDS = NoticeKind.OWN_PRICE, NoticeKind.CONTRACT_PRICE
 _NO_NOTICES = Notices(0, [], 0, [])
@@ -85,7 +83,9 @@ class NoticeBoard:
         amounts_nano = [amount_nano, *(item.amount_nano for item in same)]
         amount_nano = max(amounts_nano) if kind in _PRICE_KINDS else sum(amounts_nano)
         amount_nano = min(amount_nano, INT64_MAX)
-        notice = Notice(number, kind, member, self._time_s, day, amount_nano, [])
+        # A further cancellation must not postpone the time at which an earlier one is due.
+        time_s = same[0].time_s if same and kind == NoticeKind.CANCELLED_DOCUMENT else self._time_s
+        notice = Notice(number, kind, member, time_s, day, amount_nano, [])
         others = [item for item in self.value.notices if item not in same]
         self.store(replace(self.value, last_number=number, notices=[*others, notice]))
 
@@ -315,6 +315,22 @@ def _note_feed_in(
     if (rest := sorted(set(new.points).difference(points))) != new.points:
         context.draft.put_or_delete(new_points_key(member), NewPoints(rest) if rest else None)
         NoticeBoard(context, market).add(NoticeKind.NEW_PRODUCER, member, day)
+
+
+def note_unreplaced(claimed: DeferredContext, market: str, member: str, change_nano: int) -> None:
+    """Raise a member's notice of cancelled documents, or lower it by the amount billed again."""
+    board, kind = NoticeBoard(claimed, market), NoticeKind.CANCELLED_DOCUMENT
+    if change_nano > 0:
+        board.add(kind, member, amount_nano=change_nano)
+        return
+    notices = []
+    for notice in board.value.notices:
+        if (notice.kind, notice.member) != (kind, member):
+            notices.append(notice)
+        elif (rest_nano := notice.amount_nano + change_nano) > 0:
+            notices.append(replace(notice, amount_nano=rest_nano))
+    if notices != board.value.notices:
+        board.store(replace(board.value, notices=notices))
 
 
 def note_manual_rows(claimed: DeferredContext, market: str, rows: Mapping[str, ManualRows]) -> None:

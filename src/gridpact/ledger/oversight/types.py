@@ -8,6 +8,7 @@ from typing import Annotated
 from msgspec import Meta
 
 from gridpact.core.codec import Hash, Int64, Name, Natural, PositiveQuantity, Wire
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.days.checks import PointDifference
 from gridpact.ledger.days.types import Day
 from gridpact.ledger.rules.terms import StateReader
@@ -15,6 +16,8 @@ from gridpact.ledger.rules.terms import StateReader
 NOTICES, NEW_POINTS, PROVENANCE = "notices", "new-points", "provenance"
 STATEMENTS_MAX = 1000
 """Maximum number of members in one confirmation or release, so that its payload fits."""
+REPLACEMENT_S = 14 * SECONDS_PER_DAY
+"""Time in which the office can replace a cancelled document before the partners are told."""
 
 
 class CheckDay(Wire, frozen=True):
@@ -89,6 +92,7 @@ class NoticeKind(IntEnum):
     # Rules 10 have added the following ones.
     CHANGED_FUEL = 12
     REPLACED_READINGS = 13
+    CANCELLED_DOCUMENT = 14
 
 
 class Notice(Wire, frozen=True):
@@ -149,6 +153,18 @@ def provenance_key(period: str) -> str:
 
 
 def list_notices(state: StateReader, market: str) -> list[Notice]:
-    """Return the notices that wait for a partner, oldest first."""
+    """Return the stored notices, oldest first, including those that are not due yet."""
     stored = state.get(notices_key(market), Notices)
     return [] if stored is None else stored.notices
+
+
+def list_due_notices(state: StateReader, market: str, now_s: int) -> list[Notice]:
+    """Return the notices that wait for a partner, oldest first.
+
+    The reader's clock makes a cancellation due, because an idle ledger has no blocks.
+    """
+    return [
+        notice
+        for notice in list_notices(state, market)
+        if notice.kind != NoticeKind.CANCELLED_DOCUMENT or notice.time_s + REPLACEMENT_S <= now_s
+    ]

@@ -11,7 +11,7 @@ from gridpact.ledger.limits.approvals import count_missing_approvals
 from gridpact.ledger.limits.types import get_requests, requests_key
 from gridpact.ledger.oversight.confirmations import may_confirm
 from gridpact.ledger.oversight.pending import list_disputed_days
-from gridpact.ledger.oversight.types import list_notices
+from gridpact.ledger.oversight.types import Notice, list_due_notices
 from gridpact.ledger.policy.office import get_deputy, has_deputy_taken_over
 from gridpact.ledger.rules.witness import get_witness
 from gridpact.node.engine.clock import compute_market_time_s
@@ -49,10 +49,15 @@ def _check_copy(home: Path, state: StoredState) -> Iterator[Condition]:
         yield Condition("no-deputy", message, remedy)
 
 
+def _read_time_s(state: StoredState) -> int:
+    store = state.store
+    header_s = store.record(store.height()).time_s if store.height() else 0
+    return compute_market_time_s(state.genesis, time.time(), header_s)
+
+
 def _check_approvals(state: StoredState) -> Iterator[Condition]:
     store, prefix = state.store, requests_key("")
-    header_s = store.record(store.height()).time_s if store.height() else 0
-    now_s = compute_market_time_s(state.genesis, time.time(), header_s)
+    now_s = _read_time_s(state)
     count = sum(
         now_s < request.expires_s
         and not request.rejections
@@ -91,9 +96,15 @@ def check_readings(state: StoredState) -> Iterator[Condition]:
         yield Condition("readings-disputed", message, remedy)
 
 
+def read_due_notices(state: StoredState) -> list[Notice]:
+    """Return the notices that wait for a partner now, oldest first."""
+    now_s, markets = _read_time_s(state), state.genesis.markets
+    return [notice for item in markets for notice in list_due_notices(state, item.market, now_s)]
+
+
 def check_notices(state: StoredState) -> Iterator[Condition]:
     """Yield a condition if the office has made changes that no partner has acknowledged."""
-    if count := sum(len(list_notices(state, market.market)) for market in state.genesis.markets):
+    if count := len(read_due_notices(state)):
         message = Message(
             "{count} change by the office waits for a partner's acknowledgement.",
             "{count} changes by the office wait for a partner's acknowledgement.",

@@ -1,5 +1,7 @@
 """Invoices, fees, VAT, debits, returns and payouts leave nothing for a notice, in every mode."""
 
+import json
+from collections import Counter
 from datetime import date
 
 import pytest
@@ -10,10 +12,15 @@ from tests.support.sharing_consortium import found_sharing
 from tests.support.trading_community import run
 from tests.support.witnessed_office import found_witnessed
 
+from gridpact.community.actions.billing.issuance.cancellation import cancel
+from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.actions.settings.settings_file import edit_settings
-from gridpact.community.office import MARKET, SETTINGS, Office
+from gridpact.community.billing.issue_log import read_bills
+from gridpact.community.office import KEY, MARKET, SETTINGS, Office
 from gridpact.ledger.limits.types import BookingHistory
-from gridpact.ledger.oversight.types import NoticeKind, list_notices
+from gridpact.ledger.oversight.types import REPLACEMENT_S, NoticeKind, list_notices
+from gridpact.node.health import office_conditions
+from gridpact.node.signer.keyfile import unlock
 
 JUNE, JULY = date(2026, 6, 30), date(2026, 7, 1)
 STATUSES = ";", "standard;ATU13585627", ";"
@@ -104,3 +111,35 @@ def test_a_traded_month_raises_no_notice(tmp_path, monkeypatch):
     monkeypatch.setattr(Office, "is_rehearsal", False)  # A rehearsal writes no bank files.
     assert pay(partners, 12)
     require_all_explained(partners)
+
+
+@pytest.mark.parametrize("market", ["sharing", "contracts"])
+def test_cancelled_documents_raise_notices_only_until_they_are_replaced(
+    tmp_path, monkeypatch, market
+):
+    partners = found_sharing(tmp_path, market, witness="", table=TABLE)
+    configure(partners, {})
+    if market == "contracts":
+        terms = {"first_day": JUNE, "last_day": JULY, "today": date(2026, 6, 1)}
+        sign_contract(partners.open(), "Ada Moser", 50, 15, seller="Sun GmbH", **terms)
+    take(partners.open(), day_file(tmp_path, JUNE, ben=True))
+    close_month(partners.open(), 6)
+    run("validator", "approval", "approve", partners.third, "notices")
+    expected = Counter()
+    for bill in read_bills(partners.open(), "2026-06"):
+        for document in bill.documents:
+            key = unlock(partners.office / KEY)
+            cancel(partners.open(), document.number, key, date(2026, 7, 3))
+            expected[bill.member] += abs(total_nano(document))
+
+    def list_shown():
+        listing = json.loads(run("validator", "approval", "list", partners.third, "--json"))
+        return {item["member"]: item["amount_nano"] for item in listing["notices"]}
+
+    assert list_shown() == {}
+    with monkeypatch.context() as patch:
+        later_s = partners.open().now_s() + REPLACEMENT_S
+        patch.setattr(office_conditions, "compute_market_time_s", lambda *_: later_s)
+        assert list_shown() == expected != {}
+    close_month(partners.open(), 6)
+    assert list_notices(partners.open().view, MARKET) == []
