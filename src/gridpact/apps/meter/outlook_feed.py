@@ -66,13 +66,16 @@ class OutlookFeed:
         text = "The battery's state of charge is not a number from 0 to 100. Publish only that."
         self._health.report("battery", text)
 
+    def _forget_charge(self) -> None:
+        self._percent = None
+
     async def run(self, server: Server, signer: Signer, owner: str) -> None:
         """Exchange data with the server until the task is cancelled."""
         market, timer = signer.market, RequestTimer(signer.market)
         period_s = min(REFRESH_S, market.slot_length_s)
         due_s = report_due_s = 0.0
-        late_s = None  # The start of a slot whose clearing the last outlook lacks.
-        self._percent = None  # It may have waited for hours for the first connection.
+        late_s: int | None = None  # The start of a slot whose clearing the last outlook lacks.
+        self._forget_charge()  # It may have waited for hours for the first connection.
         while True:
             now_s = timer.now_s()
             is_report_due = self._percent is not None and (

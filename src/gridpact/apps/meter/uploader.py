@@ -66,7 +66,8 @@ class Uploader:
 
     async def run(self) -> None:
         """Send until the task is cancelled."""
-        delay_s, signer = MIN_RETRY_S, None
+        delay_s = MIN_RETRY_S
+        signer: Signer | None = None
         async with Server(self._device.server) as server, AsyncExitStack() as cleanup:
             cleanup.callback(self._stop_tasks)
             while True:
