@@ -24,7 +24,7 @@ const LINE = struct({
 });
 const ARCHIVE = struct({ entries: natural, frontier: listOf(hash) });
 const KINDS = 14n;
-const RECORDS_READ = 1n, GENESES_READ = [3n, 4n, 5n], PROOFS_READ = [1, 2, 3];
+const RECORDS_READ = 1n, GENESES_READ = [3n, 4n, 5n, 6n], PROOFS_READ = [1, 2, 3];
 const OTHER_FORMATS = ["gridpact-anchored", "gridpact-decision"];
 const CLAIM = ["documents", "key", "path", "salt", "value"];
 const FILE = ["claim", "format", "record", "state", "transaction", "version"];
@@ -109,7 +109,7 @@ export async function currencyOf({ genesis, record }) {
   if (!genesis.length) return "";
   const what = "the genesis cannot be read";
   const [version, , , currency] = decode((fields) => fields, genesis, what);
-  must(GENESES_READ.includes(version), "newer", `${what}: ${newer("genesis version", version, 5)}`);
+  must(GENESES_READ.includes(version), "newer", `${what}: ${newer("genesis version", version, 6)}`);
   const isOwn = same(record.genesis, await tagged("gridpact/genesis/v1", genesis));
   must(isOwn, "forged", "the genesis does not match the block's genesis hash");
   return currency;
