@@ -32,6 +32,7 @@ def print_verified_statement(data: bytes, root: bytes, *, as_json: bool) -> None
         print_json(
             {
                 "ok": True,
+                "trusted": "root",
                 "height": statement.height,
                 "member": statement.member,
                 "month": statement.month,

@@ -33,7 +33,12 @@ def print_verified_contract(data: bytes, code: str, *, as_json: bool) -> None:
             {"party": party, "transaction": transaction.hex(), "signed": plain(payload)}
             for party, transaction, payload in verified.steps
         ]
-        facts = {"ok": True, "height": verified.height, "currency": verified.currency}
+        facts = {
+            "ok": True,
+            "trusted": "root",
+            "height": verified.height,
+            "currency": verified.currency,
+        }
         print_json(facts | {"contract": contract, "steps": steps})
         return
     typer.echo(f"proof ok: under the block hash {verified.root.hex()} (block {verified.height})")

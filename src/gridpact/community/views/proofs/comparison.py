@@ -57,7 +57,12 @@ class _Excess(NamedTuple):
 
 
 def compare_with_proof(
-    xml: bytes, statement: Statement, ledger_currency: str = "", sources: Sequence[Statement] = ()
+    xml: bytes,
+    statement: Statement,
+    ledger_currency: str = "",
+    sources: Sequence[Statement] = (),
+    *,
+    is_ledger_known: bool = True,
 ) -> Comparison:
     """Break down a document's total and state which part of it the ledger has, and who vouches.
 
@@ -67,6 +72,7 @@ def compare_with_proof(
         ledger_currency: empty if the proof does not include the genesis file.
         sources: proved bills of a former period length that hold days of the document, and proved
             provenance entries.
+        is_ledger_known: False if only a check code identifies the ledger.
 
     Raises:
         ProofError: energy or market charges differ from the bill, its parts do not add up, or it
@@ -98,7 +104,7 @@ def compare_with_proof(
         f"the ledger has these amounts, for its member {member} in {period}{source}:",
         _describe_proved(proved, has_same_energy=bool(seller) and not excess.energy_wh),
         *_describe_excess(data, proved, excess),
-        *readings.describe(),
+        *readings.describe(is_ledger_known=is_ledger_known),
     ]
     is_complete = not excess.parts and not excess.energy_wh
     if is_complete:

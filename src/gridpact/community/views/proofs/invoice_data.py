@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from datetime import date
 from decimal import Decimal, InvalidOperation
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
@@ -48,6 +49,8 @@ class InvoiceData(NamedTuple):
     """The sums that make up the total."""
     total: Decimal
     readings_notes: list[str]
+    parties: dict[str, tuple[str, str]]
+    """The name and IBAN of `buyer` and `seller`; the IBAN is empty unless the XML shows it."""
 
     @property
     def purpose(self) -> str:
@@ -55,6 +58,13 @@ class InvoiceData(NamedTuple):
         if self.type_code not in INVOICES:
             return "self_billed"
         return "penalties" if any(row.item == "penalty" for row in self.rows) else "invoice"
+
+    def parse_last_day(self) -> date:
+        """Return the last day of the period, which is never before its first."""
+        try:
+            return date.fromisoformat(max(self.first_day, self.last_day))
+        except ValueError as error:
+            raise ProofError(f"the invoice data cannot be read: {error}") from error
 
     def sum_energy_wh(self) -> Decimal:
         """Return the period's energy between members."""
@@ -84,6 +94,9 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
             f"the parts of {number} are {sum_of_parts} {currency}, but its total is {total} "
             f"{currency}"
         )
+    has_organiser = root.find(".//{*}PayeeTradeParty") is not None  # Then the account is its own.
+    seller_iban = "" if has_organiser else find("PayeePartyCreditorFinancialAccount/IBANID")
+    buyer_iban = find("PayerPartyDebtorFinancialAccount/IBANID")
     return InvoiceData(
         type_code=type_code,
         number=number,
@@ -100,6 +113,10 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
             for note in root.iterfind(".//{*}IncludedNote")
             if _find_text(note, "SubjectCode") == SUBJECT_CODE
         ],
+        parties={
+            "buyer": (find("BuyerTradeParty/Name"), buyer_iban),
+            "seller": (find("SellerTradeParty/Name"), seller_iban),
+        },
     )
 
 

@@ -38,11 +38,15 @@ class ProvedReadings(NamedTuple):
         """Return the validators that released any of the days."""
         return sorted({name for item in self.days.values() for name in item.releasers})
 
-    def describe(self) -> list[str]:
-        """Return lines of English text."""
+    def describe(self, *, is_ledger_known: bool = True) -> list[str]:
+        """Return lines of English text. Anybody can found a ledger whose witness has any name."""
         proved = count_days(self.days)
         if not proved.accepted_days:
             return ["nobody but the office vouches for the readings"]
+        if not is_ledger_known:
+            days = counted(proved.accepted_days, "day")
+            claim = f"that ledger claims that others than the office vouch for {days} of readings"
+            return [f"{claim}; a check code cannot confirm this"]
         witnesses, releasers = ", ".join(proved.witnesses), ", ".join(self.list_releasers())
         parts = (
             (proved.confirmed_days, f"confirmed by the witness {witnesses}"),

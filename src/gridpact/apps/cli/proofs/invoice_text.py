@@ -1,0 +1,122 @@
+"""The verification of an invoice's or credit note's PDF, and its result for the terminal."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import typer
+
+from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.proofs.entry_text import verify_entry
+from gridpact.community.billing.commit_attachment import COMMIT
+from gridpact.community.billing.recipients import RECIPIENT
+from gridpact.community.office import SETTINGS
+from gridpact.community.views.proofs.comparison import compare_with_proof
+from gridpact.community.views.proofs.invoice_data import read_invoice_data
+from gridpact.community.views.proofs.recipient import compare_recipient
+from gridpact.community.views.proofs.trust import Confirmation, UnconfirmedError, confirm_block
+from gridpact.ledger.app.genesis_files import genesis_from_bytes
+from gridpact.ledger.app.proof_values import open_claim
+from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.kernel.check_code import HASH_DIGITS, digits_from
+from gridpact.ledger.kernel.proofs import ProofError, check_proof, read_proof
+from gridpact.ledger.rules.identities import IDENTITIES_SINCE
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+    from gridpact.ledger.kernel.blocks import Record
+
+XML = "factur-x.xml"
+_FURTHER_PROOFS = (".source-bill.json", ".provenance.json")
+_SOME_LEDGER = (
+    "the document follows from SOME ledger with this check code; the office prints the code, so "
+    "only a partner's page, --validators or --parent shows that it is your community's ledger"
+)
+
+
+def print_verified_invoice(
+    files: Mapping[str, bytes],
+    proof: bytes,
+    record: Record,
+    *,
+    code: str,
+    anchor: dict[str, object] | None,
+    validators: Path | None,
+    as_json: bool,
+) -> None:
+    """Verify a document against a check code, an anchored block hash or a validator's folder.
+
+    Args:
+        files: the PDF's attachments, of which `proof` is that of the bill, in the block `record`.
+        code: a check code or block hash; empty with `validators`.
+
+    Raises:
+        ProofError: the document is invalid.
+        UnconfirmedError: the validator's folder cannot confirm it.
+    """
+    root = _complete_code(code, record_hash(record)) if code else record_hash(record)
+    entry = verify_entry(proof, root, anchor)
+    if entry.statement is None:
+        raise ProofError("the proof is of a transaction, not of a bill")
+    further = (files[name] for name in files if name.endswith(_FURTHER_PROOFS))
+    states = (check_proof(read_proof(source), root).state for source in further)
+    sources = [open_claim(state) for state in states if state is not None]
+    is_ledger_known = bool(anchor or validators)
+    comparison = compare_with_proof(
+        files[XML], entry.statement, entry.currency, sources, is_ledger_known=is_ledger_known
+    )
+    data = read_invoice_data(files[XML], entry.currency)
+    recipient = compare_recipient(data, entry.statement.key, files.get(RECIPIENT, b""), root)
+    facts = entry.facts | {"readings": comparison.readings.to_json()}
+    facts["recipient"] = {"status": recipient.status, "since_s": recipient.since_s}
+    heading, trust = entry.heading, entry.texts if anchor else [_SOME_LEDGER]
+    encoded_genesis = read_proof(proof).genesis
+    genesis = genesis_from_bytes(encoded_genesis) if encoded_genesis else None
+    if validators:
+        commit = files.get(COMMIT.format(height=record.height), b"")
+        confirmation = confirm_block(validators, record, data.parse_last_day(), commit)
+        facts["trusted"], genesis = confirmation.evidence, genesis or confirmation.genesis
+        heading, trust = _describe_trust(confirmation, validators, record.height)
+    has_partners = genesis is not None and len(genesis.validators) > 1
+    # Without this, a forger would remove the attachment that contradicts it.
+    needs_recipient = (
+        has_partners and genesis is not None and genesis.app_version >= IDENTITIES_SINCE
+    )
+    lacks_recipient = needs_recipient and recipient.status == "unproved"
+    if validators and lacks_recipient:
+        raise UnconfirmedError(recipient.texts[0])
+    if as_json:
+        print_json(facts)
+        return
+    is_partial = lacks_recipient or recipient.status == "changed"
+    is_partial |= validators is not None and not comparison.is_complete
+    texts = [f"proof {'incomplete' if is_partial else 'ok'}: {heading}", *trust, *comparison.texts]
+    if has_partners or recipient.status != "unproved":
+        texts += recipient.texts
+    typer.echo("\n".join(texts))
+
+
+def _complete_code(code: str, block_hash: bytes) -> bytes:
+    """Return the trusted block hash, given it or the check code with which it must begin."""
+    digits = digits_from(code, "--root")
+    if len(digits) == HASH_DIGITS:
+        return bytes.fromhex(digits)
+    if not block_hash.hex().startswith(digits):
+        text = f"its block hash is {block_hash.hex()}, which does not begin with {digits}"
+        raise ProofError(text)
+    return block_hash
+
+
+def _describe_trust(confirmation: Confirmation, home: Path, height: int) -> tuple[str, list[str]]:
+    """Return the heading of a confirmed document, and the lines that say what was trusted."""
+    if (home / SETTINGS).exists():
+        source = f"{home} is the office's own folder, so this check trusts the office"
+    else:
+        source = f"this counts only if you have {home} from a partner, and not from the office"
+    if confirmation.evidence == "ledger":
+        return f"the ledger in {home} has block {height}", [source]
+    founders = ", ".join(validator.party for validator in confirmation.genesis.validators)
+    signers = f"they are the founders in {home} ({founders}), or successors that these admitted"
+    return f"a quorum of validators signed the state of block {height}", [signers, source]

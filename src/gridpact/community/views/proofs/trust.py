@@ -1,0 +1,81 @@
+"""Confirmation of a document's block by a partner's ledger, or by its public files."""
+
+from __future__ import annotations
+
+from datetime import UTC, date, datetime
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from gridpact.core.errors import GridpactError
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.kernel.proofs import ProofError
+from gridpact.node.membership.layout import GENESIS, LEDGER
+from gridpact.node.replica.folders import read_genesis, trusted_by
+from gridpact.node.verification.block_lookup import BlockClaim, Finding, look_up_block
+from gridpact.node.verification.commit_proofs import check_state_commit
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.ledger.kernel.blocks import Record
+    from gridpact.ledger.rules.genesis import Genesis
+
+_REASONS = {
+    Finding.BEHIND: "its block is newer than the last one in this folder",
+    Finding.BEFORE: "its block may be older than the ledger of this validator",
+    Finding.OTHER_LEDGER: "it comes from another ledger than that of these validators",
+    Finding.OTHER_BLOCK: "its block is not in this validator's ledger",
+    Finding.ENDED_LEDGER: "it comes from a ledger that the community had already left",
+    Finding.EARLY_BLOCK: "its block is from before the end of its period",
+}
+
+
+class UnconfirmedError(GridpactError):
+    """The given files neither confirm a document nor contradict it."""
+
+
+class Confirmation(NamedTuple):
+    """The evidence that confirmed a block, and the genesis of the trusted folder."""
+
+    evidence: Literal["ledger", "commit-proof"]
+    genesis: Genesis
+
+
+def confirm_block(home: Path, record: Record, last_day: date, commit: bytes) -> Confirmation:
+    """Confirm a block by the ledger in a validator's folder, or else by its commit proof.
+
+    Args:
+        home: a validator's folder, or its public files as `trusted_by` takes them.
+        last_day: the last day of the document's period.
+        commit: the commit proof in the document; empty if it has none.
+
+    Raises:
+        ProofError: the folder contradicts the document.
+        UnconfirmedError: the folder cannot tell.
+    """
+    has_ledger = (home / LEDGER).is_dir()
+    folder = home / LEDGER if has_ledger else home
+    genesis = read_genesis(folder if folder.is_file() else folder / GENESIS)
+    is_same_chain = record.genesis == genesis_hash(genesis)
+    if has_ledger:
+        block_hash = record_hash(record)
+        claim = BlockClaim(record.genesis, record.height, block_hash, record.time_s, last_day)
+        finding = look_up_block(home, claim)
+        if finding is Finding.CONFIRMED:
+            return Confirmation("ledger", genesis)
+        if finding.is_contradiction:
+            raise ProofError(_REASONS[finding])
+        if not (commit and is_same_chain):
+            raise UnconfirmedError(_REASONS[finding])
+    if not is_same_chain:
+        if genesis.succession:  # Only the ledger shows whether the community had moved by then.
+            raise UnconfirmedError("it comes from another ledger, perhaps from before a move")
+        raise ProofError(f"{_REASONS[Finding.OTHER_LEDGER]}; after a move, get their new files")
+    if not commit:
+        raise UnconfirmedError("it carries no commit proof, and the folder holds no ledger")
+    if len(genesis.validators) < 2:
+        raise UnconfirmedError("the ledger has a single founder, who can sign any block alone")
+    check_state_commit(commit, record, trusted_by(home))
+    if record.time_s and last_day > datetime.fromtimestamp(record.time_s, UTC).date():
+        raise ProofError(_REASONS[Finding.EARLY_BLOCK])
+    return Confirmation("commit-proof", genesis)
