@@ -42,6 +42,7 @@ from gridpact.node.membership.known_seats import (
     record_removal,
     write_known_seats,
 )
+from gridpact.node.membership.quorum import count_possible_liars
 from gridpact.node.membership.settings import ReplicaMember, ReplicaSettings, split_address
 
 _log = get_logger(__name__)
@@ -180,7 +181,8 @@ class Roster:
 
         A removal on its own ledger does not stop it, because peers may still need that block.
         """
-        if len(set(peers) & set(self.others)) > len(self.others) // 3:
+        liars = count_possible_liars(self._settings.engine, len(self.others))
+        if len(set(peers) & set(self.others)) > liars:
             with suppress(StoreError):  # The validator must stop even if its disk is full.
                 record_removal(self._home, self._genesis, self._settings.name)
             text = (

@@ -68,7 +68,7 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
         node.append(Finding("ledger", "error", str(error), remedy))
     is_removed = validator is not None and (
         is_removal_recorded(folder, validator.genesis, validator.own.name)
-        or is_removal_reported(probes or {})
+        or is_removal_reported(validator.engine, probes or {})
     )
     if is_removed:
         message = "This validator was removed from the network, so its node cannot run."

@@ -172,3 +172,11 @@ def test_the_guard_does_not_take_unelected_validators_for_witnesses(tmp_path, en
     assert validators.is_quorum("abc")
     weights = dict.fromkeys("wxyz", 1)  # A newcomer knows only founders, who may have left.
     assert validators.is_quorum(seats[:-1])
+
+
+def test_a_synchronous_engine_tolerates_any_minority_of_false_dismissals(chain):
+    write_settings(chain.home, replace(read_settings(chain.home), engine="sdbft"))
+    roster = chain.start()
+    roster.check_dismissals({"val-2"})
+    with pytest.raises(InputError, match="removed"):
+        roster.check_dismissals({"val-2", "val-3"})
