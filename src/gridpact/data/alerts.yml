@@ -172,6 +172,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees changes that no partner has acknowledged."
 
+      - alert: GridpactImportRejected
+        expr: gridpact_condition{name="import-rejected"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has rejected the data of a move."
+
       - alert: GridpactWitnessIneligible
         expr: gridpact_condition{name="witness-ineligible"} == 1
         labels: {severity: warning}

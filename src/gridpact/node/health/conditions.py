@@ -13,10 +13,12 @@ from pathlib import Path
 
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import write_atomically
+from gridpact.core.model import Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.seat_keys import list_retired_keys
 from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.succession.types import IMPORT, PendingImport
 from gridpact.node.guard.report import read_report
 from gridpact.node.health.metrics import Condition
 from gridpact.node.health.office_conditions import check_office
@@ -67,6 +69,7 @@ class Monitor:
                     conditions.insert(0, _describe_retired_key())
                 conditions.extend(_check_evidence(self._home, state, node))
                 conditions.extend(check_office(self._home, state))
+                conditions.extend(check_import(state))
                 conditions.extend(self._check_bookings(store))
         except (GridpactError, OSError) as error:
             message = Message("A file cannot be read, so some problems may go unnoticed.")
@@ -107,6 +110,23 @@ def acknowledge_bookings(home: Path, height: int) -> None:
             text = f"the ledger ends at block {store.height()}; give the block that doctor names"
             raise InputError([Problem(f"block {height}", text)])
     write_atomically(home / REVIEWED, f"{height}\n".encode())
+
+
+def check_import(state: StoredState) -> Iterator[Condition]:
+    """Yield a condition if a move's import was rejected, and none has been accepted since."""
+    if state.get(IMPORT, PendingImport) is None:
+        return
+    rows = state.store.stream_rows(
+        "SELECT verdict FROM transactions WHERE verdict IN (?, ?) ORDER BY seq DESC LIMIT 1",
+        *map(int, (Verdict.ACCEPTED, Verdict.IMPORT_WRONG)),
+    )
+    if any(verdict == Verdict.IMPORT_WRONG for (verdict,) in list(rows)):
+        message = Message("The ledger has rejected the data that the office sent for the move.")
+        remedy = Message(
+            "Nothing can be billed on this ledger yet. Ask the office to run `gridpact community "
+            "move FOLDER` again, and accept no invoice until it has finished."
+        )
+        yield Condition("import-rejected", message, remedy)
 
 
 def _read_reviewed_height(home: Path) -> int:

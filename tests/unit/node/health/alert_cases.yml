@@ -119,6 +119,7 @@ tests:
       - {series: 'gridpact_condition{instance="a", name="approval-waiting"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="readings-disputed"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="notices-open"}', values: 1x70 stale}
+      - {series: 'gridpact_condition{instance="a", name="import-rejected"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="witness-ineligible"}', values: 1x70 stale}
       - {series: 'gridpact_condition{instance="a", name="unreadable"}', values: 1x70 stale}
     alert_rule_test:
@@ -193,6 +194,12 @@ tests:
           - exp_labels: {severity: warning, instance: a, name: notices-open}
             exp_annotations: {summary: "a sees changes that no partner has acknowledged."}
       - {eval_time: 72m, alertname: GridpactNoticesOpen}
+      - eval_time: 65m
+        alertname: GridpactImportRejected
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, name: import-rejected}
+            exp_annotations: {summary: "a has rejected the data of a move."}
+      - {eval_time: 72m, alertname: GridpactImportRejected}
       - eval_time: 65m
         alertname: GridpactWitnessIneligible
         exp_alerts:
