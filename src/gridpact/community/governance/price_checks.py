@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level, build_stop
 from gridpact.community.governance.price_texts import describe_price_changes
-from gridpact.community.readings.day_prices import compute_own_prices
+from gridpact.community.readings.day_prices import PriceRule, compute_own_prices
 from gridpact.community.tariffs.agreed import build_price_table
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.governance.types import list_proposals
-from gridpact.ledger.policy.prices import find_price_proposal
+from gridpact.ledger.policy.prices import find_price_proposal, get_binding_prices
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office
@@ -25,6 +25,12 @@ def list_unagreed_prices(office: Office) -> list[Message]:
         return []
     wanted = build_price_table(office.settings.prices, office.settings.time_of_day)
     return list(describe_price_changes(agreed, wanted))
+
+
+def list_prices_to_propose(office: Office) -> list[Message]:
+    """Describe the configured prices as the voters would see them in a proposal."""
+    wanted = build_price_table(office.settings.prices, office.settings.time_of_day)
+    return list(describe_price_changes(get_binding_prices(office.view), wanted))
 
 
 def find_open_price_proposal(office: Office) -> int | None:
@@ -43,11 +49,12 @@ def check_agreed_prices(office: Office, period: str = "") -> list[Finding]:
     Args:
         period: the period that is about to be billed, if any.
     """
+    settled = _check_settled_days(office, period) if period else []
     if not (changes := list_unagreed_prices(office)):
-        return []
+        return settled
     level = Level.WARNING
     if period:
-        level = Level.CONFIRM if _differs_in(office, period) else Level.NOTE
+        level = Level.CONFIRM if settled or _differs_in(office, period) else Level.NOTE
     text = Message(
         "The validators have not agreed to these changes in the settings, so invoices keep the "
         "agreed prices. {changes}.",
@@ -61,6 +68,19 @@ def require_agreed_prices(office: Office, period: str) -> None:
     for finding in check_agreed_prices(office, period):
         if finding.level == Level.CONFIRM:
             raise build_stop("prices_not_agreed", [Problem(period, finding.message)])
+
+
+def _check_settled_days(office: Office, period: str) -> list[Finding]:
+    rule = PriceRule(office, [period])
+    days = filter(office.settings.has_own_prices, days_between(*office.settings.days_of(period)))
+    if (day := next(filter(rule.needs_vote, days), None)) is None:
+        return []
+    text = Message(
+        "{day} was settled at other prices than those of the settings, and keeps them until the "
+        "validators have voted on the prices.",
+        day=day,
+    )
+    return [Finding("prices_not_agreed", Level.CONFIRM, join_messages(" ", text, _advise(office)))]
 
 
 def _advise(office: Office) -> Message:

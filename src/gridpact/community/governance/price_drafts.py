@@ -13,7 +13,7 @@ from gridpact.community.tariffs.agreed import build_price_table, require_table_f
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, verbatim
 from gridpact.energy.tables.calendar import FIRST_DATE
-from gridpact.ledger.policy.prices import AGREED_PRICES_SINCE, PriceTable, get_agreed_prices
+from gridpact.ledger.policy.prices import AGREED_PRICES_SINCE, PriceTable, get_binding_prices
 from gridpact.markets.sharing.rules import has_supply_contracts
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ def read_proposed_prices(view: StoreView, folder: Path) -> PriceTable:
             "validators vote on it too.",
             subject=undated[0].subject,
         )
-    elif not list(describe_price_changes(get_agreed_prices(view), table)):
+    elif not list(describe_price_changes(get_binding_prices(view), table)):
         text = Message("The settings have the agreed prices. Change them there first.")
     else:
         require_table_fits(table, view.genesis.limits.envelope_bytes)

@@ -15,6 +15,9 @@ from gridpact.community.tariffs.time_of_day import plan_grid_prices, plan_window
 from gridpact.core.model import FeePayer
 from gridpact.core.units import floor_divide
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, days_between
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.policy.day_prices import protects_settled_days
+from gridpact.ledger.policy.prices import get_binding_prices
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.sharing.days.pricing import CommonPrices
 
@@ -108,6 +111,9 @@ class PriceRule:
     def __init__(self, office: Office, corrected: Collection[str] = ()) -> None:
         self._office, self._unbilled = office, first_unbilled_day(office)
         self._facts = read_period_facts(office.folder)
+        view, market = office.view, office.market.market
+        self._is_protected = protects_settled_days(rules_of(office.genesis), view, market)
+        self._has_binding_prices = get_binding_prices(view) is not None
         # A price that is edited between a cancellation and its replacement is a correction.
         self._corrected = {*corrected} | {
             period
@@ -125,6 +131,16 @@ class PriceRule:
 
     def choose(self, day: date) -> DayPrices:
         """Return the prices at which to settle a day."""
+        may_change = self._has_binding_prices and self._office.settings.has_own_prices(day)
+        if self._is_protected and not may_change and (settled := self.get_billed(day)):
+            return settled
+        return self._choose_freely(day)
+
+    def needs_vote(self, day: date) -> bool:
+        """Return whether a settled day keeps its prices only because no vote covers it."""
+        return self.choose(day) != self._choose_freely(day)
+
+    def _choose_freely(self, day: date) -> DayPrices:
         office, first_day = self._office, self._office.billed_settings.prices.first_day
         settled = self.get_billed(day)
         is_corrected = office.settings.period(

@@ -56,6 +56,7 @@ from gridpact.ledger.kernel.blocks import (
 )
 from gridpact.ledger.kernel.envelope import Transaction, open_payload
 from gridpact.ledger.kernel.statemap import MapProof, StateMap
+from gridpact.ledger.policy.carried import get_carried_policy, store_carried_policy
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, VotingWeights, party_key
 from gridpact.ledger.rules.seats import get_seats
@@ -157,6 +158,8 @@ class Application(Executor):
             draft.put(party_key(party.party), Party(party.public_key, party.roles, 0, 0))
         for terms in self.genesis.terms:
             store_terms(draft, terms)
+        if policy := get_carried_policy(self.genesis):
+            store_carried_policy(draft, policy)
         for name in list_first_witnesses(self.genesis):
             draft.put(WITNESS, Witness(name))
         if self.genesis.succession is not None:

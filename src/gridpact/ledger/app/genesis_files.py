@@ -15,15 +15,21 @@ import msgspec
 from gridpact.core.codec import CodecError, Name, Wire, decode, encode, tagged_hash
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.user_functions import FUNCTION_PREFIX
-from gridpact.ledger.app import genesis3, genesis4, genesis5
+from gridpact.ledger.app import genesis3, genesis4, genesis5, genesis6
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.kernel.versions import version_problem
+from gridpact.ledger.policy.office import FeeBasis
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KNOWN_RULES, RELEASED_RULES, RULES_VERSION
 
 GENESIS_VERSION = 4
 """Format version of new files without terms; `genesis5.VERSION` is that of real markets."""
-_SCHEMAS: dict[Any, type[Wire]] = {3: genesis3.Genesis, 4: genesis4.Genesis, 5: genesis5.Genesis}
+_SCHEMAS: dict[Any, type[Wire]] = {
+    3: genesis3.Genesis,
+    4: genesis4.Genesis,
+    5: genesis5.Genesis,
+    6: genesis6.Genesis,
+}
 _PARSE_ERRORS = (msgspec.MsgspecError, CodecError, ValueError, TypeError, KeyError)
 
 
@@ -59,6 +65,8 @@ def genesis_from_bytes(data: bytes) -> Genesis:
 
 
 def _file_of(genesis: Genesis) -> Wire:
+    if genesis.version == genesis6.VERSION:
+        return genesis6.write(genesis)
     if genesis.version == genesis5.VERSION:
         return genesis5.write(genesis)
     is_plain = not (genesis.terms or genesis.seats or genesis.rehearsal or genesis.succession)
@@ -121,6 +129,8 @@ def _problems(genesis: Genesis) -> list[str]:
     oldest, newest = (RELEASED_RULES,) * 2 if released else (RELEASED_RULES + 1, RULES_VERSION)
     if genesis.version == genesis5.VERSION:
         oldest = genesis5.FIRST_RULES
+    if genesis.version == genesis6.VERSION:
+        oldest = genesis6.FIRST_RULES
     if not oldest <= genesis.app_version <= newest:
         allowed = f"{oldest}" if oldest == newest else f"{oldest} to {newest}"
         errors.append(
@@ -141,6 +151,7 @@ def _problems(genesis: Genesis) -> list[str]:
     else:
         errors.extend(genesis4.problems(genesis))
         errors.extend(genesis5.list_problems(genesis))
+        errors.extend(genesis6.list_problems(genesis))
     return errors
 
 
@@ -193,13 +204,14 @@ def _item(value: object, kind: Any) -> object:
     """Convert a JSON value to the representation that a struct field expects."""
     if value is None:
         return None
-    if get_origin(kind) is Annotated and get_origin(get_args(kind)[0]) is tuple:
+    if get_origin(kind) is Annotated and get_origin(get_args(kind)[0]) in {list, tuple}:
         kind = get_args(kind)[0]
     structs = [candidate for candidate in (kind, *get_args(kind)) if _is_struct(candidate)]
     if get_origin(kind) in {list, tuple} and structs and isinstance(value, list):
         return [_fields(item, structs[0]) for item in value]
     is_name = isinstance(value, str) and Name in get_args(kind)  # such as the terms' region
-    if structs and not is_name:
+    is_fee_basis = isinstance(value, int) and FeeBasis in get_args(kind)
+    if structs and not (is_name or is_fee_basis):
         return _fields(value, structs[0])
     is_bytes = kind is bytes or bytes in get_args(kind)
     return bytes.fromhex(value) if is_bytes and isinstance(value, str) else value

@@ -93,6 +93,7 @@ from gridpact.ledger.policy.prices import (
     AGREED_PRICES,
     AGREED_PRICES_SINCE,
     PRICE_PROPOSALS,
+    UNVOTED_PRICES,
     PriceProposals,
     PriceTable,
     ProposePrices,
@@ -373,6 +374,7 @@ def _enact_oversight(call: Call, proposal: ChangeProposal, changes: OversightCha
 
 def _enact_prices(call: Call, proposal: ChangeProposal, table: PriceTable) -> Verdict:
     call.draft.put(AGREED_PRICES, table)
+    call.draft.put_or_delete(UNVOTED_PRICES, None)
     store_proposal(call.draft, replace(proposal, outcome=ProposalStatus.ENACTED))
     _supersede(call, {item.number for item in list_price_proposals(call.draft)})
     return Verdict.ACCEPTED

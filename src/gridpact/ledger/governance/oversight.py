@@ -55,12 +55,13 @@ def find_oversight_obstacle(
         if not all(bills_only_files(state, market.market, time_s) for market in genesis.markets):
             text = "a witness needs the term readings=files; propose that first"
             return Obstacle(Verdict.WITNESS_WRONG, text)
-    if not all(map(_is_chronological, changes.vat)):
+    if not all(map(is_chronological, changes.vat)):
         return Obstacle(Verdict.VAT_WRONG, "the VAT statuses need dates in ascending order")
     return None
 
 
-def _is_chronological(table: VatTable) -> bool:
+def is_chronological(table: VatTable) -> bool:
+    """Return whether the VAT statuses have valid first days in ascending order."""
     days = [rate.first_day for rate in table.rates]
     return days == sorted(set(days)) and all(map(is_billing_day, filter(None, days)))
 
@@ -97,7 +98,7 @@ def declare_vat(call: Call, body: DeclareVat, _: None) -> Verdict:
     """
     if call.roles & Role.VALIDATOR or not may_declare_vat(call.draft):
         return Verdict.PROPOSAL_REQUIRED
-    if not _is_chronological(body.table):
+    if not is_chronological(body.table):
         return Verdict.VAT_WRONG
     call.draft.put(AGREED_VAT, body.table)
     if any(rate.permille for rate in body.table.rates):

@@ -12,16 +12,21 @@ from gridpact.ledger.governance.validation import Obstacle
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.oversight.notices import NoticeBoard, has_oversight
 from gridpact.ledger.oversight.types import NoticeKind
+from gridpact.ledger.policy.carried import get_carried_policy
+from gridpact.ledger.policy.day_prices import find_last_settled_day
 from gridpact.ledger.policy.prices import (
     AGREED_PRICES,
     PRICE_PROPOSALS,
+    SETTLED_PRICES_SINCE,
+    UNVOTED_PRICES,
     PriceProposal,
     PriceProposals,
     PriceTable,
     get_agreed_prices,
+    get_binding_prices,
     list_price_proposals,
 )
-from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.interfaces import Call, rules_version
 from gridpact.ledger.rules.terms import StateReader, is_date
 
 
@@ -30,13 +35,14 @@ def find_price_obstacle(state: StateReader, table: PriceTable) -> Obstacle | Non
 
     Rejections: PROPOSAL_WRONG.
     """
-    if table == get_agreed_prices(state):
+    if table == get_binding_prices(state):
         return Obstacle(Verdict.PROPOSAL_WRONG, "the proposal changes nothing")
-    text = next(_list_problems(table), "")
+    text = next(list_price_problems(table), "")
     return Obstacle(Verdict.PROPOSAL_WRONG, text) if text else None
 
 
-def _list_problems(table: PriceTable) -> Iterator[str]:
+def list_price_problems(table: PriceTable) -> Iterator[str]:
+    """Yield the reasons why days cannot be settled by a table of prices."""
     if len({item.name for item in table.time_of_day}) < len(table.time_of_day):
         yield "two prices by time of day have the same name"
     for item in table.time_of_day:
@@ -53,20 +59,28 @@ def attach_prices(draft: Draft, number: int, table: PriceTable) -> None:
     """Store a new proposal's prices, and drop those of proposals that have left."""
     numbers = {item.number for item in list_proposals(draft)}
     kept = [item for item in list_price_proposals(draft) if item.number in numbers]
-    attached = PriceProposal(number, table, get_agreed_prices(draft))
+    # Voters are shown all of the prices that the vote extends to settled days.
+    attached = PriceProposal(number, table, get_binding_prices(draft))
     draft.put(PRICE_PROPOSALS, PriceProposals([*kept, attached]))
 
 
 def declare_prices(call: Call, body: PriceTable, _: None) -> Verdict:
     """Record the first prices of shared days without a vote, and tell the partners.
 
-    Rejections: PROPOSAL_REQUIRED, also for a validator's duty key, and RANGE_WRONG.
+    From rules 10, they change no day that is settled already.
+
+    Rejections: PROPOSAL_REQUIRED, also for a validator's duty key or a genesis file with a policy,
+    and RANGE_WRONG.
     """
-    if call.roles & Role.VALIDATOR or get_agreed_prices(call.draft):
+    draft, genesis = call.draft, call.rules.genesis
+    if call.roles & Role.VALIDATOR or get_agreed_prices(draft) or get_carried_policy(genesis):
         return Verdict.PROPOSAL_REQUIRED
-    if any(_list_problems(body)):
+    if any(list_price_problems(body)):
         return Verdict.RANGE_WRONG
-    call.draft.put(AGREED_PRICES, body)
-    if has_oversight(call.rules, call.draft):
-        NoticeBoard(call, call.rules.genesis.markets[0].market).add(NoticeKind.FIRST_PRICES, "")
+    market = genesis.markets[0].market
+    is_protected = rules_version(call.rules, draft) >= SETTLED_PRICES_SINCE
+    is_late = is_protected and find_last_settled_day(draft, market)
+    draft.put(UNVOTED_PRICES if is_late else AGREED_PRICES, body)
+    if has_oversight(call.rules, draft):
+        NoticeBoard(call, market).add(NoticeKind.FIRST_PRICES, "")
     return Verdict.ACCEPTED

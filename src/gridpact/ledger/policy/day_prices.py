@@ -20,12 +20,15 @@ from gridpact.ledger.days.types import (
     grid_prices_key,
     timed_prices_key,
 )
+from gridpact.ledger.kernel import Draft
 from gridpact.ledger.policy.prices import (
     AGREED_PRICES_SINCE,
     QUARTERS,
+    SETTLED_PRICES_SINCE,
     PriceTable,
     TimeOfDayPrices,
     get_agreed_prices,
+    get_binding_prices,
 )
 from gridpact.ledger.rules.interfaces import Rules, rules_version
 from gridpact.ledger.rules.seats import separates_duties
@@ -49,6 +52,19 @@ def are_prices_governed(rules: Rules, state: StateReader, market: str) -> bool:
     )
 
 
+def protects_settled_days(rules: Rules, state: StateReader, market: str) -> bool:
+    """Return whether a settled day can get no other common prices than the binding ones."""
+    is_in_force = rules_version(rules, state) >= SETTLED_PRICES_SINCE
+    return is_in_force and are_prices_governed(rules, state, market)
+
+
+def find_last_settled_day(draft: Draft, market: str) -> str:
+    """Return the last settled day that is not archived, or "". This reads all keys of the state."""
+    prefix = day_key(market, "")
+    days = (key.removeprefix(prefix) for key in draft.state.entries if key.startswith(prefix))
+    return max(days, default="")
+
+
 def lacks_first_prices(rules: Rules, state: StateReader, body: SettleDay) -> bool:
     """Return whether a day cannot be settled before the first prices are recorded."""
     return get_agreed_prices(state) is None and _needs_agreement(rules, state, body)
@@ -59,6 +75,8 @@ def deviates_from_agreed(rules: Rules, state: StateReader, body: SettleDay, inte
     table = get_agreed_prices(state)
     if table is None or not _needs_agreement(rules, state, body):
         return False
+    if _is_protected(rules, state, body) and get_binding_prices(state) is None:
+        return True
     pair = body.price_micro_per_kwh, body.paid_micro_per_kwh
     if pair not in (table.common.get_shared(body.day), _get_settled_pair(state, body)):
         return True
@@ -74,10 +92,16 @@ def _needs_agreement(rules: Rules, state: StateReader, body: SettleDay) -> bool:
     timed = state.get(timed_prices_key(market, day), TimedPrices)
     grid = state.get(grid_prices_key(market, day), GridPrices)
     allowed = [(_get_settled_pair(state, body), (timed, grid))]
-    if (terms := get_terms_on(state, market, day)) and terms.has_trading:
+    terms = get_terms_on(state, market, day)
+    if terms and terms.has_trading and not _is_protected(rules, state, body):
         middle = floor_divide(sum(price_limits(FeePayer.BUYER, terms.build_tariff(day))), 2)
         allowed.append(((middle, middle), (None, None)))
     return ((body.price_micro_per_kwh, body.paid_micro_per_kwh), _get_windows(body)) not in allowed
+
+
+def _is_protected(rules: Rules, state: StateReader, body: SettleDay) -> bool:
+    is_settled = _get_settled_pair(state, body) is not None
+    return is_settled and protects_settled_days(rules, state, body.market)
 
 
 def _get_settled_pair(state: StateReader, body: SettleDay) -> tuple[int, int] | None:

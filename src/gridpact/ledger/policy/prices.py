@@ -11,6 +11,10 @@ from gridpact.ledger.rules.terms import Date, StateReader
 
 AGREED_PRICES, PRICE_PROPOSALS = "agreed-prices", "price-proposals"
 AGREED_PRICES_SINCE = 9
+UNVOTED_PRICES = f"{AGREED_PRICES}/unvoted"
+"""State key of prices that came without a vote after days were settled, and so reprice none."""
+SETTLED_PRICES_SINCE = 10
+"""First version of the rules in which only a vote changes the common prices of a settled day."""
 QUARTERS = 96
 """Quarter hours on the clock of a day."""
 
@@ -80,7 +84,7 @@ class PriceProposal(Wire, frozen=True):
     number: PositiveQuantity
     changes: PriceTable
     replaced: PriceTable | None
-    """The agreed prices when the proposal was made."""
+    """The agreed prices when the proposal was made; None unless they held for settled days."""
 
 
 class PriceProposals(Wire, frozen=True):
@@ -91,6 +95,11 @@ class PriceProposals(Wire, frozen=True):
 
 def get_agreed_prices(state: StateReader) -> PriceTable | None:
     """Return the agreed prices, or None if none have been recorded yet."""
+    return get_binding_prices(state) or state.get(UNVOTED_PRICES, PriceTable)
+
+
+def get_binding_prices(state: StateReader) -> PriceTable | None:
+    """Return the agreed prices if they also hold for days that are settled, or else None."""
     return state.get(AGREED_PRICES, PriceTable)
 
 

@@ -1,6 +1,6 @@
 """The version-independent, in-memory form of a chain's genesis.
 
-`ledger.app.genesis_files` reads and writes the files; `genesis3` to `genesis5` define the
+`ledger.app.genesis_files` reads and writes the files; `genesis3` to `genesis6` define the
 file schemas.
 """
 
@@ -171,7 +171,7 @@ class Genesis(msgspec.Struct, frozen=True):
     """Everything that all replicas must agree on before the first block."""
 
     version: int
-    """Version of the file format: 3, 4 or 5."""
+    """Version of the file format: 3 to 6."""
     app_version: int
     """Version of the rules in force from the first block."""
     chain: str
@@ -197,6 +197,8 @@ class Genesis(msgspec.Struct, frozen=True):
     """The identities of `validators` in the same order, or none; only in files of version 5."""
     succession: Succession | None = None
     """The chain that this one continues, or None; only in files of version 5."""
+    policy: Wire | None = None
+    """The `policy.carried.CarriedPolicy` of a file of version 6, which otherwise is like 5."""
 
 
 Currency = Annotated[str, Meta(pattern=r"^[A-Z]{3}\Z")]

@@ -181,7 +181,7 @@ def complaint(folder: Path) -> str:
 @pytest.mark.parametrize(
     ("make_newer", "said"),
     [
-        (newer_genesis, "genesis version 77 is of a newer gridpact, this one reads 3 to 5"),
+        (newer_genesis, "genesis version 77 is of a newer gridpact, this one reads 3 to 6"),
         (newer_store, "store version 77 is of a newer gridpact, this one reads 2"),
         (newer_rules, "rules version 77 is of a newer gridpact, this one reads 4 to "),
         (newer_record, "block version 2 is of a newer gridpact, this one reads 1"),

@@ -23,7 +23,7 @@ from gridpact.community.governance.fee_checks import list_unagreed_fees
 from gridpact.community.governance.oversight_drafts import OversightDraft
 from gridpact.community.governance.policy_drafts import PolicyDraft
 from gridpact.community.governance.policy_texts import summarize_policy
-from gridpact.community.governance.price_checks import list_unagreed_prices
+from gridpact.community.governance.price_checks import list_prices_to_propose
 from gridpact.community.governance.rules_warnings import summarize_for_voter, warn_of_rules
 from gridpact.community.governance.seats import find_own_seat
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
@@ -240,7 +240,7 @@ def _render_form(request: WebRequest, form: Form) -> Response[Any]:
         kind=kind,
         policy=policy,
         fee_changes=list_unagreed_fees(office) if office else [],
-        price_changes=list_unagreed_prices(office) if office else [],
+        price_changes=list_prices_to_propose(office) if office else [],
         deputies=[(name, name) for name in seats.list_connected() if name not in hosts],
         witnesses=[(name, name) for name in partners],
         nobody=_NOBODY,

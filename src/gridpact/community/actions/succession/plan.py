@@ -23,6 +23,7 @@ from gridpact.community.actions.succession.obstacles import explain_obstacles
 from gridpact.community.actions.succession.parts import Roots, divide_entries
 from gridpact.community.backups.restore import require_confirmed_restore
 from gridpact.community.billing.issue_log import require_issued
+from gridpact.community.governance.carried_policy import add_policy
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.core.errors import InputError, Problem
@@ -90,6 +91,9 @@ def plan_move(
         roots = divide_entries(store, live, keys, parts)
     sharing_key = int(get_sharing_key(office.genesis, office.market))
     genesis = replace(genesis, succession=Succession(office.genesis_hash, roots.root, sharing_key))
+    if len(genesis.validators) > 1:
+        later_terms = office.terms.terms[1:] if destination.keeps_market else []
+        genesis = add_policy(genesis, parse_settings(settings, office.folder), later_terms)
     check_members(office, genesis, settings, live.keys() - keys)
     return Plan(genesis, settings, roots)
 

@@ -15,7 +15,7 @@ from gridpact.community.database.ledger_bills import choose_open_name
 from gridpact.community.database.pseudonyms import Pseudonyms
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import AT_ONCE, MARKET, Task
-from gridpact.community.readings.day_prices import get_settled_prices
+from gridpact.community.readings.day_prices import PriceRule
 from gridpact.community.readings.settlement import build_settlement
 from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import InputError, Problem
@@ -126,12 +126,14 @@ def _plan_readings(office: Office, pseudonyms: Pseudonyms) -> Iterator[Task]:
 
 
 def _plan_days(office: Office) -> Iterator[Task]:
-    """Settle or bill the open days again as they are, since their results name the points."""
+    """Settle or bill the open days again, since their results name the points."""
+    # A price that is entered for an open period, but not applied yet, would later need a vote.
+    prices = PriceRule(office)
     closed, calendar = office.issued_periods(), office.settings.calendar
     for day in office.open_days():
         period = choose_open_name(office.entries, calendar.choose_open_period(day, closed))
         sums, name = office.entries.days[day], day.isoformat()
         if not office.is_shared(day):
             yield Task(Kind.BILL_DAY, BillDay(MARKET, name, period, 0), None, name)
-        elif prices := get_settled_prices(office, day):
-            yield build_settlement(day, period, prices, stated=bool(sums.stated))
+        else:
+            yield build_settlement(day, period, prices.choose(day), stated=bool(sums.stated))

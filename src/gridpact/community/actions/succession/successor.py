@@ -12,6 +12,7 @@ from gridpact.community.office import OFFICE
 from gridpact.consensus.engines import NETWORK_ENGINES
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party, Role
+from gridpact.ledger.app.genesis6 import remove_policy
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_hash, genesis_to_json
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.policy.moves import AGREED_CHAIN
@@ -58,7 +59,7 @@ def derive_genesis(
         market = replace(present, scores=present.scores or market.scores)
     root = confirmations[0][1].root if confirmations else NOTHING
     genesis = replace(
-        old,
+        remove_policy(old),  # Today's policy arrives with the carried entries.
         app_version=rules_version(rules_of(old), view),
         chain=AGREED_CHAIN,
         network=changes.network,

@@ -8,6 +8,8 @@ from typing import Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import print_json
 from gridpact.apps.server import MANAGED
 
 
@@ -63,11 +65,13 @@ def join(
         Path | None,
         typer.Option(help="Folder with a validator's seats.json, needed once founders have left."),
     ] = None,
+    as_json: Json = False,
 ) -> None:
     """Complete a candidate's folder with the genesis file of the network that it founds or joins.
 
     Example: `gridpact community join node --genesis genesis.json`
     """
+    from gridpact.community.governance.carried_policy import describe_policy, encode_policy
     from gridpact.ledger.app.genesis_files import genesis_hash
     from gridpact.ledger.rules.witness import list_first_witnesses
     from gridpact.ledger.scores.elections import FIXED
@@ -79,7 +83,15 @@ def join(
         _reject_derived_genesis(read_candidate(folder / CANDIDATE).name, genesis)
     is_founder = join_network(folder, genesis, like)
     network = read_genesis(genesis)
-    typer.echo(f"chain {genesis_hash(network).hex()}: compare it with the other validators")
+    chain = genesis_hash(network).hex()
+    if as_json:
+        # A proposal may have changed the policy by the time that a newcomer joins.
+        policy = encode_policy(network) if is_founder else None
+        print_json({"chain": chain, "is_founder": is_founder, "policy": policy})
+        return
+    typer.echo(f"chain {chain}: compare it with the other validators")
+    for line in describe_policy(network) if is_founder else ():
+        typer.echo(line)
     if network.voting != FIXED:
         typer.echo("members decide on this validator's vote; see `gridpact manual elections`")
     # A proposal may have named another witness by the time that a newcomer joins.

@@ -284,6 +284,7 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
 
 def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[str]:
     from gridpact.community.billing.issue_log import issued_documents
+    from gridpact.community.governance.carried_policy import describe_policy
     from gridpact.community.modes.lookup import get_mode
     from gridpact.community.trading.own_price_checks import list_binding_prices
     from gridpact.core.text.amounts import counted
@@ -297,6 +298,7 @@ def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[
         yield from get_mode(office).describe_move(plan.genesis.terms[0].first_day)
         yield from map(str, list_binding_prices(office, plan.genesis.terms[0]))
     yield from options.describe_validators(destination.founding.consortium)
+    yield from describe_policy(plan.genesis)
     members = office.entries.count("account")
     documents = len(issued_documents(office))
     yield (
