@@ -51,6 +51,12 @@ from gridpact.ledger.policy.oversight import (
     VatTable,
 )
 from gridpact.ledger.rules.genesis import Validator
+from gridpact.ledger.rules.identities import (
+    Identity,
+    IdentityChange,
+    IdentityHashes,
+    RecordIdentity,
+)
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Kind, ReportBatch
 from gridpact.ledger.rules.witness import Witness, WitnessKey
@@ -77,6 +83,7 @@ OVERSIGHT_BODIES = {
     ),
     Kind.RELEASE_READINGS: (CheckDay(MARKET, DAY), Releases([MemberRelease("ann", HASH)])),
     Kind.ACKNOWLEDGE_NOTICES: (AcknowledgeNotices(MARKET, [1, 3]), None),
+    Kind.RECORD_IDENTITY: (RecordIdentity("ann", 7), IdentityHashes(HASH, HASH, HASH)),
     **PRICE_BODIES,
 }
 OVERSIGHT_VALUES = (
@@ -90,6 +97,8 @@ OVERSIGHT_VALUES = (
     VAT,
     OversightProposals([OversightProposal(1, EVERYTHING, [VAT])]),
     *PRICE_VALUES,
+    Identity(HASH, HASH, HASH, 9, 5, 5),
+    IdentityChange(["name", "vat"]),
 )
 
 
@@ -267,6 +276,11 @@ def _list_acknowledgement_rows(make):
     ]
 
 
+def _list_identity_rows(make):
+    body, hashes = OVERSIGHT_BODIES[Kind.RECORD_IDENTITY]
+    return [make("not the office", "ann", body, hashes), make("", OPERATOR, body, hashes)]
+
+
 ROWS = {
     Kind.PROPOSE_OVERSIGHT: _list_proposal_rows,
     Kind.DECLARE_VAT: _list_vat_rows,
@@ -274,4 +288,5 @@ ROWS = {
     Kind.CONFIRM_READINGS: lambda make: _list_day_rows(make, Kind.CONFIRM_READINGS, WITNESS),
     Kind.RELEASE_READINGS: lambda make: _list_day_rows(make, Kind.RELEASE_READINGS, TOWN),
     Kind.ACKNOWLEDGE_NOTICES: _list_acknowledgement_rows,
+    Kind.RECORD_IDENTITY: _list_identity_rows,
 }

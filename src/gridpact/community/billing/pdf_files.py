@@ -18,6 +18,11 @@ from gridpact.community.billing.design import DESIGN, read_logo
 from gridpact.community.billing.documents import community_of
 from gridpact.community.billing.issue_log import DOCUMENTS
 from gridpact.community.billing.provenance import is_provenance_proof
+from gridpact.community.billing.recipients import (
+    attach_recipient,
+    list_bill_sources,
+)
+from gridpact.community.database.identity_salts import read_salts
 from gridpact.community.invoicing.pdf import MissingFontError, write_pdf
 from gridpact.community.invoicing.received_pdf import STORED_FORM
 from gridpact.community.members.directory import read_people
@@ -61,8 +66,18 @@ def stage_pdfs(
     try:
         parties = {person.id: person.member.party for person in read_people(office.folder)}
         prove = cache(partial(prove_commit, office.folder / LEDGER))  # Bills share their block.
+        salts = read_salts(office.folder)
         jobs = [
-            partial(_stage_pdf, office, document, bill, parties[bill.member], prove, staging / name)
+            partial(
+                _stage_pdf,
+                office,
+                document,
+                bill,
+                parties[bill.member],
+                prove,
+                salts,
+                staging / name,
+            )
             for bill in bills
             for document in bill.documents
             if not (target / (name := f"{document.number}.pdf")).exists()
@@ -96,11 +111,17 @@ def _run_in_threads(jobs: Sequence[Job]) -> Generator[Sequence[Problem], None, N
 
 
 def _stage_pdf(
-    office: Office, document: Document, bill: ClosedBill, member: Party, prove: Prover, path: Path
+    office: Office,
+    document: Document,
+    bill: ClosedBill,
+    member: Party,
+    prove: Prover,
+    salts: Mapping[str, bytes],
+    path: Path,
 ) -> Sequence[Problem]:
     """Write a document's PDF, or return the reasons why it cannot be rendered."""
     try:
-        pdf = _render(office, document, bill, member, prove)
+        pdf = _render(office, document, bill, member, prove, salts)
     except InputError as error:
         return error.problems
     write_atomically(path, pdf, OWNER_ONLY)
@@ -117,7 +138,12 @@ def repair_bics(document: Document) -> Document:
 
 
 def _render(
-    office: Office, document: Document, bill: ClosedBill, member: Party, prove: Prover
+    office: Office,
+    document: Document,
+    bill: ClosedBill,
+    member: Party,
+    prove: Prover,
+    salts: Mapping[str, bytes],
 ) -> bytes:
     """Render a document, with the current text in place of any that no font can display.
 
@@ -125,7 +151,7 @@ def _render(
     ledger holds its hash. A new document has the current text already, and so is rejected.
     """
     attachments = {"bill.proof.json": bill.proof}
-    for index, proof in enumerate(bill.source_proofs, 1):
+    for index, proof in enumerate(list_bill_sources(bill), 1):
         # Released checkers read every `.proof.json` and `.source-bill.json` as a bill.
         kind = "provenance" if is_provenance_proof(proof) else "source-bill"
         attachments[f"{index}.{kind}.json"] = proof
@@ -134,6 +160,7 @@ def _render(
         attachments[STORED_FORM] = msgspec.json.encode(document)
     if office.has_partners:
         attachments |= attach_commits([bill.proof], prove)
+        attachments |= attach_recipient(document, bill, salts)
     document = repair_bics(document)
     logo = read_logo(office.folder, document.logo or "")
     while True:

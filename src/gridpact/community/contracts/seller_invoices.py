@@ -27,13 +27,18 @@ from gridpact.community.billing.provenance import (
     rate_days,
     read_entries,
 )
+from gridpact.community.billing.recipients import (
+    list_identity_keys,
+)
 from gridpact.community.billing.series import Series
 from gridpact.community.contracts.records import find_holding
+from gridpact.community.database.identity_salts import read_salts
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.readings_claim import ReadingsClaim
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.types import Day, Document, Line, Party, Vat
 from gridpact.community.members.contract_parties import list_contracts
+from gridpact.community.members.identity_hashes import derive_opening
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Message
@@ -86,6 +91,8 @@ def draft_seller_bills(
     get_numbering = cache(partial(Numbering, office, issue_date))
     entries = read_entries(office, [period])
     sources = [msgspec.json.encode(office.cache.prove(store, [key])[0]) for key in entries]
+    hashed = list_identity_keys(office, people)
+    identities = dict(zip(hashed, office.cache.prove(store, hashed) if hashed else (), strict=True))
     problems: list[Problem] = []
     for (seller, buyer), proof in zip(pairs, office.cache.prove(store, keys), strict=True):
         if seller not in people:  # Nobody can invoice in the name of an erased member.
@@ -111,7 +118,9 @@ def draft_seller_bills(
                 replace(draft, number=number, reference=make_reference(number), check_code=code)
             )
         encoded = msgspec.json.encode(proof)
-        yield ClosedBill(buyer, sequence, documents, encoded, name, source_proofs=sources)
+        parties = (identities[key] for key in list_identity_keys(office, (buyer, seller)))
+        further = [*sources, *map(msgspec.json.encode, parties)]
+        yield ClosedBill(buyer, sequence, documents, encoded, name, source_proofs=further)
     if problems:
         raise InputError(problems)
 
@@ -179,8 +188,10 @@ class SellerInvoices:
             compared,
             notes,
         )
+        salt = read_salts(self._office.folder).get(seller.id)
         document = replace(
             draft,
+            blinding=derive_opening(salt, "invoice", buyer.id).hex() if salt else msgspec.UNSET,
             seller=self._name_seller(seller, draft.lines),
             organiser=draft.seller,
             readings=ReadingsClaim(),  # The caller adds what a witness has confirmed.

@@ -46,7 +46,8 @@ class ClosedBill(msgspec.Struct, frozen=True):
     source_proofs: list[bytes] = []
     """Proofs of the bills of a former period length from which lines were moved here.
 
-    With a witness, those of the bills' provenance entries follow.
+    With a witness, those of the bills' provenance entries follow. On validators, those of the
+    parties' identities come last.
     """
 
     @property

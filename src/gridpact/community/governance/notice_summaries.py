@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
@@ -15,6 +15,7 @@ from gridpact.ledger.oversight.types import Notice, NoticeKind
 from gridpact.ledger.policy.office import get_fees
 from gridpact.ledger.policy.oversight import get_vat
 from gridpact.ledger.policy.prices import get_agreed_prices
+from gridpact.ledger.rules.identities import IdentityChange, identity_change_key
 from gridpact.node.health.office_conditions import read_due_notices
 from gridpact.node.health.stored_state import StoredState
 
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 _NO_START = "1971-01-01"
 """The first day of a membership that has no start date."""
+_FIELD_NAMES = {"name": Message("Name"), "iban": Message("IBAN"), "vat": Message("VAT status")}
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +35,8 @@ class NoticeSummary:
     time: datetime
     text: Message
     """The change, without a full stop."""
+    changed_fields: dict[str, list[str]] = field(default_factory=dict)
+    """In a notice of changed identities, `name`, `iban` or `vat` for each member's id."""
 
     @property
     def id(self) -> str:
@@ -49,6 +53,7 @@ class NoticeSummary:
             "day": self.notice.day or None,
             "amount_nano": self.notice.amount_nano,
             "acknowledged_by": self.notice.acknowledged_by,
+            **({"changed_fields": self.changed_fields} if self.changed_fields else {}),
         }
 
 
@@ -58,9 +63,19 @@ def summarize_notices(view: StoreView) -> list[NoticeSummary]:
         return []
     zone = ZoneInfo(view.genesis.terms[0].time_zone) if view.genesis.terms else UTC
     return [
-        NoticeSummary(notice, datetime.fromtimestamp(notice.time_s, zone), _describe(view, notice))
+        NoticeSummary(
+            notice,
+            datetime.fromtimestamp(notice.time_s, zone),
+            _describe(view, notice),
+            _read_changes(view) if notice.kind == NoticeKind.CHANGED_IDENTITY else {},
+        )
         for notice in notices
     ]
+
+
+def _read_changes(view: LedgerView) -> dict[str, list[str]]:
+    changes = view.scan_by_name(identity_change_key(""), IdentityChange)
+    return {member: changes[member].fields for member in sorted(changes, key=lambda m: (len(m), m))}
 
 
 def _describe(view: LedgerView, notice: Notice) -> Message:
@@ -138,6 +153,19 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
                 "The office's files replace readings of the device of {member}, first on {day}",
                 member=member,
                 day=date.fromisoformat(notice.day),
+            )
+        case NoticeKind.CHANGED_IDENTITY:
+            changes = [
+                Message(
+                    "{member} ({fields})",
+                    member=name,
+                    fields=join_messages(", ", *(_FIELD_NAMES[key] for key in keys)),
+                )
+                for name, keys in _read_changes(view).items()
+            ]
+            return Message(
+                "The office has changed the details of {members}",
+                members=join_messages(", ", *changes) if changes else member,
             )
         case NoticeKind.FIRST_PRICES:
             return Message(

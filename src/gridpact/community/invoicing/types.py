@@ -339,6 +339,11 @@ class Document:
     """The saving after fees on the member's other documents of the period."""
     compared_parts: tuple[ComparedPart, ...] | UnsetType = UNSET
     """Set if a market's price windows or the member's own prices decide `elsewhere_cents`."""
+    blinding: str | UnsetType = UNSET
+    """A secret in a seller's invoice on validators, so that its hash confirms no guessed name.
+
+    The hash belongs to the buyer's records, and so outlasts the seller's erasure.
+    """
 
     def drop_figures(self) -> Document:
         """Return the document as earlier versions wrote it, with a comparison before fees."""

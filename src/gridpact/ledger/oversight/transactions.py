@@ -5,7 +5,7 @@ from __future__ import annotations
 from gridpact.core.model import Role
 from gridpact.ledger.days.checks import CHECK, MemberCheck
 from gridpact.ledger.kernel import Privacy
-from gridpact.ledger.oversight import confirmations, notices
+from gridpact.ledger.oversight import confirmations, identities, notices
 from gridpact.ledger.oversight.types import (
     NEW_POINTS,
     NOTICES,
@@ -14,8 +14,15 @@ from gridpact.ledger.oversight.types import (
     Notices,
     Provenance,
 )
+from gridpact.ledger.rules.identities import (
+    IDENTITIES_SINCE,
+    IDENTITY,
+    IDENTITY_CHANGE,
+    Identity,
+    IdentityChange,
+)
 from gridpact.ledger.rules.interfaces import KindRule
-from gridpact.ledger.rules.keys import Leaf, of_slot
+from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.rules.witness import OVERSIGHT_SINCE, WITNESS, WITNESS_KEY, Witness, WitnessKey
 
@@ -38,6 +45,13 @@ OVERSIGHT_KINDS: dict[int, KindRule] = {
     Kind.ACKNOWLEDGE_NOTICES: KindRule(
         Role.VALIDATOR, notices.acknowledge_notices, since=OVERSIGHT_SINCE
     ),
+    Kind.RECORD_IDENTITY: KindRule(
+        Role.OPERATOR,
+        identities.record_identity,
+        effect=identities.apply_identity,
+        rank=67,  # after registrations
+        since=IDENTITIES_SINCE,
+    ),
 }
 OVERSIGHT_LEAVES = (
     Leaf(WITNESS, Witness, Privacy.PUBLIC),
@@ -46,4 +60,6 @@ OVERSIGHT_LEAVES = (
     Leaf(PROVENANCE, Provenance, Privacy.PUBLIC),
     Leaf(NOTICES, Notices, Privacy.SEALED),
     Leaf(NEW_POINTS, NewPoints, Privacy.OWNED),
+    Leaf(IDENTITY, Identity, Privacy.OWNED),
+    Leaf(IDENTITY_CHANGE, IdentityChange, Privacy.OWNED, of_kind),
 )

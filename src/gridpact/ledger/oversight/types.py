@@ -93,6 +93,7 @@ class NoticeKind(IntEnum):
     CHANGED_FUEL = 12
     REPLACED_READINGS = 13
     CANCELLED_DOCUMENT = 14
+    CHANGED_IDENTITY = 15
 
 
 class Notice(Wire, frozen=True):

@@ -36,7 +36,7 @@ _CONSORTIUM_NAMESPACES = frozenset(
     {
         *("policy", "agreed-vat", "agreed-prices", "founder", "takeovers", "erasure"),
         *("witness", "witness-key", "check", "provenance", "notices", "new-points"),
-        *("bookings", "series", "approvals"),
+        *("bookings", "series", "approvals", "identity", "identity-change"),
     }
 )
 """The partners' decisions and checks, which are carried only if the partners themselves move."""

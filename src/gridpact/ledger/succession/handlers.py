@@ -19,6 +19,7 @@ from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
 from gridpact.ledger.limits.types import SERIES, history_key, requests_key
 from gridpact.ledger.oversight.types import new_points_key, notices_key
 from gridpact.ledger.policy.moves import PAUSE, is_agreed_successor
+from gridpact.ledger.rules.identities import IDENTITIES_SINCE, IDENTITY, IDENTITY_CHANGE
 from gridpact.ledger.rules.interfaces import Call, KindRule, rules_version
 from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
@@ -51,6 +52,7 @@ _WHILE_PAUSED = frozenset((Kind.VOTE, Kind.CONFIRM_MOVE, Kind.CANCEL_MOVE))
 _NAMESPACES_SINCE = {
     GRID_PRICES: GRID_PRICES_SINCE,
     OVERRIDE: OVERRIDES_SINCE,
+    **dict.fromkeys((IDENTITY, IDENTITY_CHANGE), IDENTITIES_SINCE),
     **dict.fromkeys(("fuel", "intensities", "carbon-day", "corrected-carbon"), FUELS_SINCE),
     **dict.fromkeys(("own-prices", "own-price-day", "allocated-slots"), OWN_PRICES_SINCE),
 }
@@ -88,7 +90,8 @@ def freeze(call: Call, body: Freeze, _: None) -> Verdict:
     hand_over(draft, carried, body.archived)
     # A successor takes no approvals or histories from here, and these entries are personal too.
     limits = history_key(""), requests_key(""), f"{SERIES}/"
-    personal = *limits, f"{CHECK}/", new_points_key(""), notices_key("")
+    identities = f"{IDENTITY}/", f"{IDENTITY_CHANGE}/"
+    personal = *limits, *identities, f"{CHECK}/", new_points_key(""), notices_key("")
     for key in sorted(key for key in entries if key.startswith(personal)):
         draft.delete(key)
     return Verdict.ACCEPTED

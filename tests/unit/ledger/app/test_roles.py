@@ -185,6 +185,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.OWN_PRICES: {Role.MEMBER},
     Kind.OVERRIDE_DEVICES: {Role.METERING_OPERATOR},
     Kind.FUEL: {Role.OPERATOR},
+    Kind.RECORD_IDENTITY: {Role.OPERATOR},
     Kind.INTENSITIES: {Role.OPERATOR},
     Kind.METER_SERVICE: {Role.OPERATOR},
     Kind.REPLACE_METER: {Role.OPERATOR},

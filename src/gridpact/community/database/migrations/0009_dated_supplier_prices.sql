@@ -17,3 +17,9 @@ SELECT member_id, '0001-01-01', retail_micro_per_kwh, feed_in_micro_per_kwh, '',
 FROM undated_supplier_prices;
 
 DROP TABLE undated_supplier_prices;
+
+-- Validators have hashes of a member's name, IBAN and VAT status under its salt.
+CREATE TABLE identity_salts (
+    member_id TEXT PRIMARY KEY REFERENCES members,
+    salt BLOB NOT NULL
+) STRICT;

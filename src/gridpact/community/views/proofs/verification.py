@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from contextlib import closing
 
+from gridpact.community.billing.recipients import (
+    list_bill_sources,
+)
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.types import Document
@@ -23,7 +26,7 @@ def verify_document(store: LedgerStore, bill: ClosedBill, document: Document) ->
     Raises:
         ProofError: the proof, the check code or an amount does not match the ledger.
     """
-    proofs = [read_proof(data) for data in (bill.proof, *bill.source_proofs)]
+    proofs = [read_proof(data) for data in (bill.proof, *list_bill_sources(bill))]
     try:
         record = read_record(proofs[0].record)
     except CodecError as error:

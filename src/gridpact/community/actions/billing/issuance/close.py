@@ -38,6 +38,9 @@ from gridpact.community.billing.issue_log import (
 )
 from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.billing.provenance import read_entries
+from gridpact.community.billing.recipients import (
+    list_identity_keys,
+)
 from gridpact.community.billing.tax_checks import add_tax_notes
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import ClosedBill, select_issued_between
@@ -49,6 +52,9 @@ from gridpact.community.invoicing.references import make_reference
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.enrolment import require_enrolled
+from gridpact.community.members.identity_hashes import (
+    record_identities,
+)
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
 from gridpact.community.readings.gaps import silent_days, waiting_days
@@ -103,6 +109,8 @@ def close(
     office.finish(key)
     require_confirmed_restore(office)
     office.write(plan_days(office, period), key)
+    if drafted != []:  # Missing PDFs need no node.
+        record_identities(office, key)
     # Every write replaces the entries, and the proofs of a preview lack what was written since.
     if drafted is not None and office.entries is drafted_entries:
         bills = drafted
@@ -318,6 +326,7 @@ def draft_bills(
     misplaced = {person.id: index.find_misplaced(person.id, period) for person in people}
     bills = [(m, name) for m in obsolete for name in (period, *obsolete[m], *misplaced[m])]
     keys = [*(bill_key(*bill) for bill in bills), *read_entries(office, {n for _, n in bills})]
+    keys += list_identity_keys(office, (person.id for person in people))
     proofs = dict(zip(keys, map(msgspec.json.encode, office.cache.prove(store, keys)), strict=True))
     last = store.last_filled()
     code = code_of(last[1]) if last else ""
@@ -354,6 +363,7 @@ def draft_bills(
             further = [
                 *(bill_key(member, name) for name in names[1:]),
                 *read_entries(office, names),
+                *list_identity_keys(office, [member]),
             ]
             source_proofs = [proofs[key] for key in further]
             yield ClosedBill(

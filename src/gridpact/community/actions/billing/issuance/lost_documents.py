@@ -59,6 +59,7 @@ class Sources:
         """Return a draft in the form in which it has an entry's hash, if there is one."""
         forms = [draft, *filter(None, [self._apply_pdf(entry, draft)])]
         forms += [form.drop_figures() for form in forms]
+        forms += [replace(form, blinding=UNSET) for form in forms if form.blinding]
         # The lost statements may have settled the arrears, and version 0.3 had no second layout.
         amounts = {draft.earlier_cents, UNSET}
         for pdf in self.pdfs:

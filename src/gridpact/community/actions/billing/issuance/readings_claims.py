@@ -14,6 +14,9 @@ from gridpact.community.billing.provenance import (
     rate_days,
     read_entries,
 )
+from gridpact.community.billing.recipients import (
+    list_bill_sources,
+)
 from gridpact.ledger.app.proof_values import open_claim
 from gridpact.ledger.kernel.key_parts import parse_bill_key
 from gridpact.ledger.kernel.proofs import read_proof
@@ -52,7 +55,7 @@ def claim_for_replacement(
     """
     if not any(map(is_provenance_proof, bill.source_proofs)):
         return add_claim(office, draft, rate_days((("", get_day(line)) for line in lines), {}, ""))
-    claims = (read_proof(proof).state for proof in (bill.proof, *bill.source_proofs))
+    claims = (read_proof(proof).state for proof in (bill.proof, *list_bill_sources(bill)))
     statements = [open_claim(claim) for claim in claims if claim is not None]
     entries = {item.key: item.value for item in statements if isinstance(item.value, Provenance)}
     bills = {

@@ -12,6 +12,9 @@ from gridpact.community.billing.bill_items import get_purpose
 from gridpact.community.billing.bill_lines import BillLines
 from gridpact.community.billing.issue_log import Numbering, list_unreplaced, name_bill
 from gridpact.community.billing.office_rows import OfficeRows
+from gridpact.community.billing.recipients import (
+    list_bill_sources,
+)
 from gridpact.community.contracts.seller_invoices import SellerInvoices
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.types import Document, SetOff
@@ -94,7 +97,7 @@ def _draft(
             drafts = documents_of(
                 office, people[member], period, invoiced + moved, issue_date, rows, cancelled
             )
-        if bill.source_proofs or not seller:
+        if list_bill_sources(bill) or not seller:
             drafts = [
                 claim_for_replacement(office, index, bill, draft, invoiced + moved)
                 for draft in drafts

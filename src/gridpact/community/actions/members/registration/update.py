@@ -31,6 +31,10 @@ from gridpact.community.members.column_mapping import read_mappings, remember_ma
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.enrolment import plan_enrolment
 from gridpact.community.members.identity import identify_members
+from gridpact.community.members.identity_hashes import (
+    prepare_change,
+    record_identities,
+)
 from gridpact.community.members.invoice_details import describe_obstacles
 from gridpact.community.members.keys import key_changes
 from gridpact.community.members.mandates import read_debited_mandates
@@ -356,6 +360,7 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     """Write an update to the database and then to the ledger. It can be repeated after a crash."""
     if update.tasks or update.instructions:
         office.require_node()
+    prepare_change(office, update.people, key)
     if any(isinstance(task.body, SetMembership) for task in update.tasks):
         store_inferred_facts(office)
     if update.mapping:
@@ -372,6 +377,7 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     office.finish(key)
     tasks = [task for task in update.tasks if not _is_registered(office, task)]
     office.write(tasks, key)
+    record_identities(office, key)
     office.write(key_changes(office, update.people), key)  # completes a killed `key --member`
     send_instructions(office, update.instructions, key)
 
