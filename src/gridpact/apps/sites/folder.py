@@ -27,6 +27,7 @@ from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.public.applications import APPLYING
 from gridpact.apps.web.public.installation import INSTALLATION
+from gridpact.apps.web.public.invoice_check import INVOICE_CHECK
 from gridpact.apps.web.public.legal import LEGAL
 from gridpact.apps.web.self_service.routes import SELF_SERVICE
 from gridpact.apps.web.setup.last_steps import LAST_STEPS
@@ -108,6 +109,7 @@ def build_site(
             APPLYING,
             HELP,
             INSTALLATION,
+            INVOICE_CHECK,
             MANUAL,
             SIGNING_IN,
             PASSKEYS,

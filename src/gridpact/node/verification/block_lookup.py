@@ -6,20 +6,47 @@ claims can turn "cannot be confirmed" into a rejection, but never into a confirm
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import closing
 from datetime import UTC, date, datetime
 from enum import StrEnum
 from pathlib import Path
 from typing import NamedTuple
 
+from gridpact.core.codec import decode
+from gridpact.core.model import Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.days.types import (
+    BillDay,
+    IssueDocuments,
+    SettleDay,
+    SettleGridDay,
+    SettleTimedDay,
+)
 from gridpact.ledger.kernel.blocks import record_hash
+from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.policy.moves import PAUSE
+from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.succession.types import HANDOVER
 from gridpact.node.membership.layout import LEDGER
 from gridpact.node.storage.predecessors import list_predecessors
 from gridpact.node.storage.store import LedgerStore
+
+SEARCHED_TRANSACTIONS = 5_000
+"""Most transactions that a lookup reads on each side of a block. An office issues its documents
+right after the block of their proofs, so only the traffic of those minutes lies between.
+"""
+_BILLING_BODIES: dict[int, type[SettleDay | BillDay | IssueDocuments]] = {
+    Kind.SETTLE_DAY: SettleDay,
+    Kind.SETTLE_TIMED_DAY: SettleTimedDay,
+    Kind.SETTLE_GRID_DAY: SettleGridDay,
+    Kind.BILL_DAY: BillDay,
+    Kind.ISSUE_DOCUMENTS: IssueDocuments,
+}
+_SELECT = "SELECT envelope, verdict FROM transactions WHERE height "
+_LATER = f"{_SELECT} > ? ORDER BY height, seq LIMIT ?"
+_EARLIER = f"{_SELECT} <= ? ORDER BY height DESC, seq DESC LIMIT ?"
 
 
 class BlockClaim(NamedTuple):
@@ -33,6 +60,8 @@ class BlockClaim(NamedTuple):
     """Header time of the block, in Unix seconds."""
     last_day: date
     """Last day of the document's period."""
+    period: str = ""
+    """Period in the key of the proved bill, such as `2026-11`; empty if there is no document."""
 
 
 class Finding(StrEnum):
@@ -40,7 +69,7 @@ class Finding(StrEnum):
 
     CONFIRMED = "confirmed"
     BEHIND = "behind"
-    """The block may be newer than this validator's last one."""
+    """The block may be newer than this validator's last one, or its bills are not issued yet."""
     BEFORE = "before"
     """The block may be older than this validator's first one."""
     OTHER_LEDGER = "other-ledger"
@@ -57,7 +86,7 @@ class Finding(StrEnum):
 
 
 def look_up_block(home: Path, claim: BlockClaim) -> Finding:
-    """Compare a block with a validator's ledgers, by reading a few rows of each.
+    """Compare a block with a validator's ledgers, by reading a bounded number of rows.
 
     Raises:
         InputError: the folder holds no ledger.
@@ -96,9 +125,39 @@ def _look_up_stored(store: LedgerStore, claim: BlockClaim, *, has_ended: bool) -
     record = store.record(claim.height)
     if record_hash(record) != claim.block_hash:
         return Finding.OTHER_BLOCK
-    if _begins_after(claim.last_day, record.time_s):
+    if not claim.period:
+        is_early = _begins_after(claim.last_day, record.time_s)
+        return Finding.EARLY_BLOCK if is_early else Finding.CONFIRMED
+    # A genuine block from the middle of the month would prove half of a seller's credit.
+    earlier = _list_batches(store, _EARLIER, claim)
+    pending = next(earlier)
+    following = next(filter(None, _list_batches(store, _LATER, claim)), set[int]())
+    if (pending | following) - {Kind.ISSUE_DOCUMENTS}:
         return Finding.EARLY_BLOCK
-    return Finding.CONFIRMED
+    # An office that has lost its records proves the bills again after they were issued.
+    if pending or following or Kind.ISSUE_DOCUMENTS in next(filter(None, earlier), set[int]()):
+        return Finding.CONFIRMED
+    return Finding.ENDED_LEDGER if has_ended else Finding.BEHIND
+
+
+def _list_batches(store: LedgerStore, query: str, claim: BlockClaim) -> Iterator[set[int]]:
+    """Yield the kinds of accepted transactions that fill or issue the period, barrier by barrier.
+
+    They are deferred, so all that lie between two barriers take effect together at the second.
+    """
+    period = claim.period.partition(".")[0]  # Sellers' bills and replacements have a suffix.
+    kinds: set[int] = set()
+    for data, verdict in store.stream_rows(query, claim.height, SEARCHED_TRANSACTIONS):
+        if verdict != Verdict.ACCEPTED:
+            continue
+        envelope = decode(Envelope, data)
+        body_type = _BILLING_BODIES.get(envelope.kind)
+        if body_type and decode(body_type, envelope.public).period.partition(".")[0] == period:
+            kinds.add(envelope.kind)
+        elif envelope.kind in {Kind.BARRIER, Kind.PHASE}:
+            yield kinds
+            kinds = set()
+    yield kinds
 
 
 def _judge_unknown_ledger(oldest: LedgerStore, claim: BlockClaim) -> Finding:

@@ -11,16 +11,20 @@ from importlib.resources import files
 from gridpact.apps.web.checker.texts import TEXTS
 from gridpact.apps.web.words import LANGUAGES
 from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.translation import Message
 
 HOME = files(__package__)
-ON_DISK, SERVED = "page.js", "served.js"
-"""Entry modules of the offline and the served page. Only the latter opens a connection."""
+ON_DISK, SERVED, AT_PARTNER = "page.js", "served.js", "partner.js"
+"""Entry modules of the offline, the served and a partner's page. The first opens no connection."""
 
+_VARIANT = r' *<div data-only="{}">.*?</div>\n'
 _IMPORT = re.compile(r'^import (\{.*?\}) from "\./([\w-]+\.js)";\n', re.MULTILINE | re.DOTALL)
 _EXPORT = re.compile(r"^export ((?:async )?(?:function|const|class) (\w+))", re.MULTILINE)
 
 
-def checker_page(documents: str = "", back: str = "", language: str = "") -> str:
+def checker_page(
+    documents: str = "", back: str = "", language: str = "", partner: Message | None = None
+) -> str:
     """Return the page on which members check invoices, credit notes and saved proofs.
 
     Args:
@@ -29,8 +33,9 @@ def checker_page(documents: str = "", back: str = "", language: str = "") -> str
             page, which may open no connections.
         back: URL of the back link.
         language: the page's first language; by default, the browser's.
+        partner: name of the partner whose server hosts the page. Its ledger replaces the code.
     """
-    script = "\n" + _script(SERVED if documents else ON_DISK)
+    script = "\n" + _script(AT_PARTNER if partner else SERVED if documents else ON_DISK)
     style = "\n" + _read_tokens() + _read("page.css")
     connections = "'self'" if documents else "'none'"
     policy = (
@@ -51,9 +56,10 @@ def checker_page(documents: str = "", back: str = "", language: str = "") -> str
         for code in LANGUAGES
     )
     markup = _read("page.html").replace("<noscript></noscript>", tag("noscript", *notes))
+    markup = re.sub(_VARIANT.format("code" if partner else "partner"), "", markup, flags=re.DOTALL)
     body = joined(
         Html("\n" + markup.replace("<nav></nav>", navigation)),
-        tag("script", _embed_translations(), id="words", type="application/json"),
+        tag("script", _embed_translations(partner), id="words", type="application/json"),
         tag("script", Html(script), type="module"),
     )
     body = tag("body", body, data_documents=documents, data_language=_format_tag(language))
@@ -89,11 +95,12 @@ def _wrap_module(module: str) -> str:
     return f'modules["{module}"] = (() => {{\n{source}return {{ {exported} }};\n}})();\n'
 
 
-def _embed_translations() -> Html:
+def _embed_translations(partner: Message | None) -> Html:
     """Return all translations as JSON, with `<` escaped so that it cannot close the element."""
+    texts = TEXTS | {"partner": partner} if partner else TEXTS
     words = {
         _format_tag(code): {"language": name}
-        | {key: text.translate(code) for key, text in TEXTS.items()}
+        | {key: text.translate(code) for key, text in texts.items()}
         for code, name in LANGUAGES.items()
     }
     text = json.dumps(words, ensure_ascii=False, separators=(",", ":"))

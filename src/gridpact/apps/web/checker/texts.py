@@ -25,16 +25,11 @@ TEXTS = {
     ),
     "check": Message("Check"),
     "proved": Message("The energy on this document matches the records"),
-    "proved_text": Message("It has the same amount in the records that the check code belongs to."),
     "proved_charges": Message(
         "The energy and any grid or market charges on this document match the records"
     ),
     "proved_none": Message("The records have no energy for this document either"),
     "partly": Message("Not everything is proved"),
-    "partly_text": Message(
-        "The records that this check code belongs to have another amount for energy. See below "
-        "what may be the reason."
-    ),
     "takes_back": Message("This cancellation takes back {old} in full.", old="{old}"),
     "replaces": Message("This document holds in place of {old}.", old="{old}"),
     "invoice": Message("Invoice {number}", number="{number}"),
@@ -221,5 +216,92 @@ TEXTS = {
     "other-total.text": Message("Its lines add up to another amount."),
     "other-period.title": Message("The proof is of another period"),
     "other-period.text": Message("It does not belong to this document."),
+    "partner_intro": Message(
+        "This page belongs to a partner of the community: {partner} ({host}). It keeps its own "
+        "copy of the records, which the office cannot change.",
+        partner="{partner}",
+        host="{host}",
+    ),
+    "partner_file": Message("Your file"),
+    "partner_address": Message(
+        "Trust this page only if you got its address from the partner itself, such as from its "
+        "website. An address from the office or from an invoice proves nothing."
+    ),
+    "use_partner": Message(
+        "This check is not independent of the office, which prints the codes. If a partner such "
+        "as your town keeps the records too, check on its page. Get that address from the "
+        "partner, never from the office."
+    ),
+    "proved_text": Message(
+        "It follows from some ledger with this check code. A code cannot show who keeps that "
+        "ledger; only a partner's page can."
+    ),
+    "claimed": Message("Not confirmed, only claimed by that ledger: {text}", text="{text}"),
+    "confirmed": Message("Confirmed by: {partner}", partner="{partner}"),
+    "confirmed_text": Message(
+        "The energy on this document, and what it costs, is the same in this partner's own "
+        "records. Fees and VAT are not checked."
+    ),
+    "confirmed_bill": Message(
+        "Its block is in the own records of this partner: {partner}.", partner="{partner}"
+    ),
+    "recipient_name": Message(
+        "The records have had the name {name} for this member since {day}.",
+        name="{name}",
+        day="{day}",
+    ),
+    "recipient_iban": Message(
+        "The records have had the name {name} and the account {iban} for this member since {day}.",
+        name="{name}",
+        iban="{iban}",
+        day="{day}",
+    ),
+    "recipient_unproved": Message(
+        "The recipient is not confirmed: this document has no proof of whose energy it is."
+    ),
+    "recipient_omitted": Message(
+        "The proof of the recipient is missing, so this may be another member's energy. Ask "
+        "before you pay."
+    ),
+    "recipient_changed": Message(
+        "The name or the account differs from the one that the records had for the original "
+        "document. Ask if you do not know why."
+    ),
+    "tell_partner": Message(
+        "Do not pay it. Show the document to this partner: {partner}.", partner="{partner}"
+    ),
+    "other-recipient.title": Message("The recipient of this document is wrong"),
+    "other-recipient.text": Message(
+        "The records have another name or account for the member whose energy it bills."
+    ),
+    "not-yet.title": Message("This cannot be confirmed here yet"),
+    "not-yet.text": Message(
+        "This partner's records do not have the document. They may be behind, or the document may"
+        " be forged. Try again tomorrow. If the answer stays, ask the partner before you pay."
+    ),
+    "too-old.title": Message("This cannot be confirmed here"),
+    "too-old.text": Message(
+        "The document claims to be from before this partner kept the records, so it may be true "
+        "or forged. Try a partner that has taken part for longer."
+    ),
+    "no-answer.title": Message("The partner's server did not answer"),
+    "no-answer.text": Message("Nothing is confirmed. Load this page again later."),
+    "other-ledger.title": Message("This document is not from this community's records"),
+    "other-ledger.text": Message("It is forged, or it belongs to another energy community."),
+    "other-block.title": Message("This document contradicts the partner's records"),
+    "other-block.text": Message(
+        "It was written from a copy of the records that has run on without the partners."
+    ),
+    "ended-ledger.title": Message("This document contradicts the partner's records"),
+    "ended-ledger.text": Message(
+        "It was written from old records, which the community had already replaced."
+    ),
+    "early-block.title": Message("This document contradicts the partner's records"),
+    "early-block.text": Message(
+        "It was written from the records of a time when the period was not completely billed."
+    ),
+    "partly_text": Message(
+        "The records have another amount for energy. See below what may be the reason."
+    ),
     "noscript": Message("This page needs JavaScript. It runs on your device alone."),
 }

@@ -18,6 +18,7 @@ from gridpact.apps.web.market.band import describe_band
 from gridpact.apps.web.market.community import read_cards, save_consent
 from gridpact.apps.web.market.page import compose_page
 from gridpact.apps.web.market.reader import MarketReader
+from gridpact.apps.web.public.invoice_check import name_partner
 
 
 @get("/", sync_to_thread=True)
@@ -39,6 +40,7 @@ def show_market(request: WebRequest, block: FromQuery[int] = 0) -> Response[Any]
         page=page,
         band=band,
         community=community,
+        is_partner=is_wanted and name_partner(folder) is not None,
         label_validator=label_validator,
     )
 

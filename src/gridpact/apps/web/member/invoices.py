@@ -6,14 +6,13 @@ from base64 import b64encode
 from dataclasses import replace
 from typing import Any, Literal, NamedTuple
 
-from litestar import MediaType, Response, get
+from litestar import Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from msgspec import UNSET
 from stdnum import iban
 from stdnum.ch import esr
 
-from gridpact.apps.web.checker import checker_page
 from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.framework.rendering import download, render
 from gridpact.apps.web.framework.request_context import (
@@ -176,23 +175,6 @@ def send_document(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
                 require_copied(context.folder.path, [path])
                 return download(path.read_bytes(), path.name, "application/pdf", inline=True)
     raise NotFoundException  # also for others' invoices, so that numbers cannot be probed
-
-
-@get("/check", media_type=MediaType.HTML, sync_to_thread=True)
-def show_checker(request: WebRequest) -> Response[str]:
-    """Serve the checker page; `?document=2026-0017` preselects an invoice."""
-    context = get_context(request)
-    back = "/me/invoices" if context.role is Role.MEMBER else "/"
-    page = checker_page("documents/", back, context.translator.language)
-    # The page embeds its own content security policy, which allows its inline script.
-    headers = {"content-security-policy": "frame-ancestors 'none'"}
-    return Response(page, media_type=MediaType.HTML, headers=headers)
-
-
-@get("/check/offline", sync_to_thread=True)
-def download_checker() -> Response[bytes]:
-    """Send the checker page as a file that works without this server."""
-    return download(checker_page().encode(), "check.html", "text/html")
 
 
 def list_rows(context: RequestContext) -> list[InvoiceRow]:

@@ -41,8 +41,6 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         grid_limits.show_grid_limits,
         schedule.show_schedule,
         send_energy,
-        invoices.show_checker,
-        invoices.download_checker,
         devices.show_device,
         devices.connect_device,
         devices.disconnect_device,

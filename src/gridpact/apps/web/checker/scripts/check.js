@@ -5,9 +5,11 @@ import { documentOf } from "./document.js";
 import { attachedFiles } from "./pdf.js";
 import { billOf, currencyOf, provedEntry, readProof } from "./proof.js";
 import { PROVENANCE, provenanceOf } from "./readings.js";
+import { checkRecipient } from "./recipient.js";
 import { must } from "./refusal.js";
 
 const CODE_LETTERS = 32, GROUP = 4;
+const RECIPIENT = "recipient.json";
 const PDF = bytesOf("%PDF-");
 
 /** Numbers of the groups of four in which a short code differs from the block hash. */
@@ -28,7 +30,8 @@ function requireCode(code, isPage, typed) {
 /** The invoice in a PDF, its proof, and the proofs of source bills and provenance entries. */
 async function inPage(data) {
   const isWanted = (name) =>
-    name === "factur-x.xml" || /\.(proof|source-bill|provenance|contract)\.json$/.test(name);
+    ["factur-x.xml", RECIPIENT].includes(name)
+    || /\.(proof|source-bill|provenance|contract)\.json$/.test(name);
   const files = await attachedFiles(data, isWanted);
   const [xml] = files.filter(([name]) => name === "factur-x.xml");
   const [proof] = files.filter(([name]) => name.endsWith(".proof.json"));
@@ -37,21 +40,23 @@ async function inPage(data) {
     "checks the signatures of this contract");
   must(xml && proof, "no-proof",
     "contains no proof; give a community's invoice, credit note or contract");
-  return { xml: xml[1], proof: proof[1], sources: sources.map(([, source]) => source) };
+  const recipient = files.find(([name]) => name === RECIPIENT)?.[1];
+  return { xml: xml[1], proof: proof[1], sources: sources.map(([, source]) => source), recipient };
 }
 
 /**
  * Check a document, or a saved proof of a bill.
  *
  * @param {Uint8Array} data the file
- * @param {string} typed the code, as it was typed
+ * @param {?string} typed the code, as it was typed; null if the caller looks the block up itself
  * @returns the proved bill, and what the document says; throws a Refusal where nothing is proved
  */
 export async function check(data, typed) {
-  const code = typed.replace(/\s+/g, "").toLowerCase();
+  const code = (typed ?? "").replace(/\s+/g, "").toLowerCase();
   const isPage = same(data.subarray(0, PDF.length), PDF);
-  const { xml, proof, sources = [] } = isPage ? await inPage(data) : { xml: null, proof: data };
-  requireCode(code, isPage, typed);
+  const { xml, proof, sources = [], recipient } =
+    isPage ? await inPage(data) : { xml: null, proof: data };
+  if (typed !== null) requireCode(code, isPage, typed);
   const read = await readProof(proof);
   const groups = otherGroups(code, read.hash);
   const what = code.length === CODE_LETTERS
@@ -72,6 +77,7 @@ export async function check(data, typed) {
     else others.push(await billOf(further));
   }
   const document = xml && documentOf(xml, bill, currency, others, entries);
+  if (document) document.recipient = await checkRecipient(document, recipient, read);
   const { hash, record } = read;
-  return { ...bill, document, currency, key: entry.key, hash, height: record.height };
+  return { ...bill, document, currency, key: entry.key, hash, record, height: record.height };
 }

@@ -84,6 +84,19 @@ function beginning(period) {
 /** The seller of a bill such as `2026-11.from-m4`; empty for a bill from the community. */
 const sellerOf = (bill) => /\.from-(\w+)$/.exec(bill.period)?.[1] ?? "";
 
+/** Return the members that a document names: one, or both parties of a seller's invoice. */
+function partiesOf(tree, isInvoice, member, seller) {
+  const party = (role, id, element, account) => ({
+    role, member: id, name: say(tree, `${element}/Name`),
+    iban: account && say(tree, `${account}/IBANID`),
+  });
+  // With a payee of its own, the account is the organiser's.
+  const payee = first(tree, ["PayeeTradeParty"]) ? "" : "PayeePartyCreditorFinancialAccount";
+  if (!isInvoice) return [party("seller", member, "SellerTradeParty", payee)];
+  const buyer = party("buyer", member, "BuyerTradeParty", "PayerPartyDebtorFinancialAccount");
+  return seller ? [buyer, party("seller", seller, "SellerTradeParty", payee)] : [buyer];
+}
+
 /** Return the period's energy on a seller's invoice, less that on the ledger, in Wh. */
 function unprovedWh(rows, lines, firstDay) {
   let wh = 0n;
@@ -180,6 +193,7 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entri
     number, isInvoice, purpose, old, firstDay, total, parts, proved: shown, open, lines, currency,
     name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),
     cancels: CANCELLATIONS.includes(type),
+    parties: partiesOf(tree, isInvoice, proved.member, seller),
     lastDay,
     openWh,
     readings,

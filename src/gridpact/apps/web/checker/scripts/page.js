@@ -10,15 +10,21 @@ const part = (id) => document.getElementById(id);
 const [form, file, drop, code, result] = ["form", "file", "drop", "code", "result"].map(part);
 const LARGEST = 2 ** 26;
 let outcome = null;
+let checkFile = (data) => check(data, code.value);
+
+/** Replace the check by code, on a page that has no field for one. */
+export function checkWith(other) {
+  checkFile = other;
+}
 
 /** Check what was chosen; the outcome is shown again when the language changes. */
 async function run() {
   const [chosen] = file.files;
   if (!chosen) return new Refusal("no-file", "no file was given");
-  if (!code.value.trim()) return new Refusal("no-code", "no code was given");
+  if (code && !code.value.trim()) return new Refusal("no-code", "no code was given");
   try {
     if (chosen.size > LARGEST) throw new Refusal("damaged", `is above ${LARGEST} bytes`);
-    return await check(new Uint8Array(await chosen.arrayBuffer()), code.value);
+    return await checkFile(new Uint8Array(await chosen.arrayBuffer()));
   } catch (error) {
     return error instanceof Refusal ? error : new Refusal("damaged", `cannot be read: ${error}`);
   }
@@ -41,7 +47,7 @@ function showFile() {
 function speakAs(language) {
   part("language").value = speak(language);
   for (const place of document.querySelectorAll("[data-say]")) {
-    place.textContent = say(place.dataset.say);
+    place.textContent = say(place.dataset.say, { host: location.host });
   }
   document.title = say("title");
   showFile();
@@ -63,16 +69,20 @@ function group() {
 
 form.addEventListener("submit", async (event) => {
   event.preventDefault();
-  show(await run());
+  const [chosen] = file.files;
+  const found = await run();
+  if (file.files[0] !== chosen) return; // A slow answer must not stand beside another file.
+  show(found);
   result.focus();
   result.scrollIntoView();
 });
 file.addEventListener("change", () => {
   showFile();
   show(null);
+  if (!code) form.requestSubmit();
 });
-code.addEventListener("input", group);
-code.addEventListener("keydown", (event) => {
+code?.addEventListener("input", group);
+code?.addEventListener("keydown", (event) => {
   if (event.key !== "Enter") return;
   event.preventDefault();
   form.requestSubmit();

@@ -1,12 +1,15 @@
 // What came of a check, in words.
 
 import { element, facts, folded, table, verdict } from "./elements.js";
-import { days, energy, money, number, period, say, shortDay, time } from "./words.js";
+import { date, days, energy, money, number, period, say, shortDay, time } from "./words.js";
 
 const UNCHECKED = [
   "no-file", "no-code", "code-form", "no-hash", "no-proof", "no-document", "resaved",
   "other-kind", "supply-contract", "newer",
 ];
+/** A partner's answers that are neither a confirmation nor a rejection. */
+const UNDECIDED = ["not-yet", "too-old", "no-answer"];
+const isAtPartner = !document.getElementById("code");
 /** Of a bill: words, field of the energy, field of the amount. */
 const BILL_PARTS = [
   ["purchases", "boughtWh", "purchases"], ["sales", "soldWh", "sales"], ["fees", null, "fees"],
@@ -16,13 +19,13 @@ const BILL_PARTS = [
 
 /** Say why nothing is proved, and what to do. */
 export function refusalParts({ reason, message, values }) {
-  const tone = UNCHECKED.includes(reason) ? "unchecked" : "refused";
+  const tone = [...UNCHECKED, ...UNDECIDED].includes(reason) ? "unchecked" : "refused";
   const told = { ...values, groups: values.groups?.join(", ") };
   for (const name of ["here", "there"]) {
     if (name in values) told[name] = money(values[name], values.currency);
   }
   const isSure = tone === "refused" && reason !== "mistyped";
-  const texts = [say(`${reason}.text`, told), isSure ? say("ask_first") : ""];
+  const texts = [say(`${reason}.text`, told), isSure ? say(isAtPartner ? "tell_partner" : "ask_first") : ""];
   return [
     verdict(tone, say(`${reason}.title`, told), ...texts),
     folded(say("experts"), facts([["gridpact verify", message]])),
@@ -33,23 +36,34 @@ export function refusalParts({ reason, message, values }) {
 export const provedParts = (found) => (found.document ? ofDocument(found) : ofBill(found));
 
 function ofDocument(found) {
-  const { document: paper, member } = found;
+  const { document: paper, member, isConfirmed } = found;
+  const recipient = recipientState(paper.recipient, isConfirmed);
   const total = money(paper.total, paper.currency);
   const kind = paper.cancels ? "cancellation" : paper.purpose;
   const relation = paper.old && say(paper.cancels ? "takes_back" : "replaces", { old: paper.old });
   const isOpen = Object.keys(paper.open).length > 0 || paper.openWh !== 0n;
   const hasEnergy = paper.lines.some((line) => line.energyWh);
   const proved = paper.proved.charges ? "proved_charges" : hasEnergy ? "proved" : "proved_none";
-  const title = isOpen ? "partly" : proved;
-  const text = isOpen ? "partly_text" : proved === "proved" ? "proved_text" : "";
+  const isDoubtful = ["changed", "omitted"].includes(recipient);
+  const isPartial = isOpen || isDoubtful;
+  const title = isPartial ? "partly" : isConfirmed ? "confirmed" : proved;
+  // A code only shows what some ledger says.
+  const fact = (text) => (isConfirmed ? text : say("claimed", { text }));
+  const parties = paper.recipient.parties.map(({ name, iban, since }) =>
+    fact(say(iban ? "recipient_iban" : "recipient_name", { name, iban, day: date(since) })));
   const whose = say("in_record", { name: paper.name, member });
   return [
-    verdict(isOpen ? "partly" : "proved", say(title), text && say(text), relation),
+    verdict(isPartial ? "partly" : isConfirmed ? "proved" : "proved by-code", say(title),
+      isOpen && say("partly_text"), isDoubtful && say(`recipient_${recipient}`),
+      !isOpen && say(isConfirmed ? "confirmed_text" : "proved_text"), relation),
     element("p", { className: "due" }, say(kind, paper), element("strong", {}, total)),
     element("p", {}, `${paper.name} · ${days(paper.firstDay, paper.lastDay)}`),
     element("p", { className: "note" }, say("compare", { total, name: paper.name })),
+    ...parties.map((text) => element("p", { className: "recipient" }, text)),
+    recipient === "unproved" && element("p", { className: "recipient" }, say("recipient_unproved")),
     element("h2", {}, say("who_vouches")),
-    ...readingsTexts(paper.readings).map((text) => element("p", { className: "readings" }, text)),
+    ...readingsTexts(paper.readings, fact)
+      .map((text) => element("p", { className: "readings" }, text)),
     element("h2", {}, say("how")),
     sumTable(paper, total),
     lineTable(paper.lines, paper.isInvoice ? -1n : 1n, paper.currency,
@@ -60,14 +74,22 @@ function ofDocument(found) {
   ];
 }
 
+/** Return the state of the recipient's check; empty where no ledger has a recipient to prove. */
+function recipientState({ state, hasPartners, hasGenesis }, isConfirmed) {
+  if (state !== "unproved") return state;
+  // A forger must not pass as an old document by leaving the genesis out.
+  if (isConfirmed && !hasGenesis) return "omitted";
+  return hasPartners ? state : "";
+}
+
 /** Say who vouches for the readings, as far as the proof shows it. */
-function readingsTexts({ confirmed, released, unconfirmed, witnesses, releasers }) {
+function readingsTexts({ confirmed, released, unconfirmed, witnesses, releasers }, fact) {
   const names = witnesses.join(", ");
   if (!confirmed && !released) return [say("readings_office")];
-  if (!released && !unconfirmed) return [say("readings_witness", { names })];
+  if (!released && !unconfirmed) return [fact(say("readings_witness", { names }))];
   return [
-    confirmed && say("days_confirmed", { names, count: confirmed }),
-    released && say("days_released", { names: releasers.join(", "), count: released }),
+    confirmed && fact(say("days_confirmed", { names, count: confirmed })),
+    released && fact(say("days_released", { names: releasers.join(", "), count: released })),
     unconfirmed && say("days_unconfirmed", { count: unconfirmed }),
   ].filter(Boolean);
 }
@@ -97,7 +119,9 @@ function stateOf(part, { proved, open, old, currency }) {
 function ofBill(found) {
   const { member, bill, currency } = found;
   const about = { member, period: period(found.period.split(".")[0]) };
-  if (!bill) return [verdict("proved", say("absent", about)), forExperts(found, [])];
+  const tone = found.isConfirmed ? "proved" : "proved by-code";
+  const source = say(found.isConfirmed ? "confirmed_bill" : "proved_text");
+  if (!bill) return [verdict(tone, say("absent", about), source), forExperts(found, [])];
   const sign = bill.total > 0n ? 1n : -1n;
   const total = money(sign * bill.total, currency);
   const rows = BILL_PARTS
@@ -105,7 +129,7 @@ function ofBill(found) {
     .map(([name, wh, amount]) =>
       [say(`bill_${name}`), wh ? energy(bill[wh]) : "", money(sign * bill[amount], currency)]);
   return [
-    verdict("proved", say("bill_proved"), say("bill_proved_text")),
+    verdict(tone, say("bill_proved"), say("bill_proved_text"), source),
     element("p", { className: "due" },
       say(sign > 0n ? "get" : "pay"), element("strong", {}, total)),
     element("p", {}, `${member} · ${about.period}`),

@@ -21,7 +21,7 @@ async function fetched() {
   const files = new DataTransfer();
   files.items.add(new File([await answer.blob()], name, { type }));
   choose(files.files);
-  document.getElementById("code").focus();
+  document.getElementById("code")?.focus();
 }
 
 if (asked) fetched();

@@ -21,10 +21,10 @@ export function speak(language) {
   return chosen;
 }
 
-/** Return a text with its values in place of `{name}`. */
+/** Return a text with its values in place of `{name}`; `{partner}` is itself a text. */
 export function say(key, values = {}) {
   const text = LANGUAGES[chosen][key];
-  return text.replace(/\{(\w+)\}/g, (_, name) => values[name]);
+  return text.replace(/\{(\w+)\}/g, (_, name) => values[name] ?? LANGUAGES[chosen][name]);
 }
 
 export function number(value, [minimumFractionDigits, maximumFractionDigits]) {
@@ -59,6 +59,10 @@ export function period(name) {
   const day = read(name);
   return day ? dates({ dateStyle: "long" }).format(day) : name;
 }
+
+/** Write the day of a time in the zone of this device. */
+export const date = (seconds) =>
+  new Intl.DateTimeFormat(region, { dateStyle: "long" }).format(new Date(1000 * seconds));
 
 export const shortDay = (seconds) =>
   dates({ weekday: "short", day: "numeric", month: "numeric" }).format(new Date(1000 * seconds));

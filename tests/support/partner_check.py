@@ -1,0 +1,51 @@
+"""A consortium's honest invoices, and those that its office can print from other ledgers."""
+
+import shutil
+from datetime import date
+
+from pypdf import PdfReader
+from tests.support import community_folder
+from tests.support.sharing_consortium import found_sharing
+from tests.support.trading_community import run
+from tests.support.witnessed_office import Witnessed
+
+from gridpact.ledger.kernel.blocks import read_record, record_hash
+from gridpact.ledger.kernel.proofs import read_proof
+from gridpact.node.verification.block_lookup import BlockClaim
+
+PERIOD, LAST_DAY = "2026-11", date(2026, 11, 30)
+
+
+def invoice_november(consortium):
+    """Import, confirm and close November, and return the path of its first invoice."""
+    community_folder.month(consortium.open())
+    consortium.confirm(*range(1, 31))
+    run("community", "close", consortium.office, PERIOD)
+    return min((consortium.office / "documents" / PERIOD).glob("*.pdf"))
+
+
+def found_with_backup(parent):
+    """Return a consortium without readings, and a copy of all its folders."""
+    (parent / "true").mkdir()
+    consortium = found_sharing(parent / "true")
+    shutil.copytree(parent / "true", parent / "backup", symlinks=True)
+    return consortium, Witnessed(parent / "backup")
+
+
+def claim_block(record):
+    """Return the claim that November's bills are proved under a block."""
+    identity = record.genesis, record.height, record_hash(record), record.time_s
+    return BlockClaim(*identity, LAST_DAY, PERIOD)
+
+
+def read_claim(pdf):
+    """Return the claim of an invoice."""
+    proof = PdfReader(pdf).attachments["bill.proof.json"][0]
+    return claim_block(read_record(read_proof(proof).record))
+
+
+def print_invoices(parent):
+    """Return a partner's folder, an honest invoice, and one from a backup that ran on alone."""
+    consortium, backup = found_with_backup(parent)
+    forged = invoice_november(backup).read_bytes()
+    return consortium.third, invoice_november(consortium).read_bytes(), forged
