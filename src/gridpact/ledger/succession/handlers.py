@@ -18,6 +18,7 @@ from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
 from gridpact.ledger.limits.types import SERIES, history_key, requests_key
 from gridpact.ledger.oversight.types import new_points_key, notices_key
+from gridpact.ledger.policy.carried import has_hidden_terms
 from gridpact.ledger.policy.moves import PAUSE, is_agreed_successor
 from gridpact.ledger.rules.identities import IDENTITIES_SINCE, IDENTITY, IDENTITY_CHANGE
 from gridpact.ledger.rules.interfaces import Call, KindRule, rules_version
@@ -144,6 +145,8 @@ def _write_entry(call: Call, owner: str, carried: CarriedEntry, *, is_party: boo
     # Imported entries overwrite the clock, system accounts and terms that the genesis wrote.
     is_taken = (owner or is_party) and call.draft.entry(key) is not None
     if is_taken or is_party != (key.partition("/")[0] in PARTIES):
+        return False
+    if has_hidden_terms(call.rules.genesis, entry.value):
         return False
     call.draft.adopt(key, entry)
     if isinstance(entry.value, ErasureRequest):

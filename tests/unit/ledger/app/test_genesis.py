@@ -192,7 +192,7 @@ def test_invalid_file_of_a_released_version_gets_a_clear_error(
         (lambda: with_carbon(supplier_mg_per_kwh=0.5), "not a genesis file"),
         (
             lambda: edit_file("version", 9),
-            "version 9 is of a newer gridpact, this one reads 3 to 5",
+            "version 9 is of a newer gridpact, this one reads 3 to 6",
         ),
         (lambda: edit_file("version", 1), "is of no released gridpact"),
         (lambda: edit_file("version", 2), "genesis version 2 is of no released gridpact"),
