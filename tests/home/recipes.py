@@ -30,9 +30,9 @@ from tests.support.node_runs import wait_until
 from tests.support.trading_community import run
 from tests.unit.apps.web.member.member_client import browse
 
-from gridpact.community.members.battery_plans import find_mode_plan
 from gridpact.community.members.battery_reports import read_battery_report
 from gridpact.community.office import MARKET, Office
+from gridpact.community.views.energy_history.market_plan import find_mode_plan
 from gridpact.core.model import Side
 from gridpact.ledger.rules.grid_limits import find_limit_wh, list_limits
 from gridpact.node.runtime.ports import free_ports

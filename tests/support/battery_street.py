@@ -7,8 +7,8 @@ from tests.support.contract_days import instruct
 from tests.support.trading_community import found, run
 
 from gridpact.community.actions.trading.battery_reports import report_battery
-from gridpact.community.members.battery_plans import find_mode_plan
 from gridpact.community.office import LEDGER
+from gridpact.community.views.energy_history.market_plan import find_mode_plan
 from gridpact.core.model import Bill
 from gridpact.operations.agents.controller import compute_setpoints_wh
 from gridpact.operations.view import read_ledger

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.community.members.battery_plans import find_mode_plan
 from gridpact.community.members.battery_reports import save_battery_history, save_battery_report
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.preferences import read_all_preferences
 from gridpact.community.office import INTERVAL_S, LEDGER, MARKET
+from gridpact.community.views.energy_history.market_plan import find_mode_plan
 from gridpact.community.views.energy_history.service import History
 from gridpact.community.views.energy_history.spare_power import DAYS, divide_surplus_w
 from gridpact.community.views.energy_history.visible_days import VisibleDay, read_visible_days

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from itertools import islice
 from typing import NamedTuple
 
 import numpy as np
@@ -22,7 +21,7 @@ from gridpact.ledger.rules.own_prices import get_own_tariff
 from gridpact.ledger.rules.terms import MarketTerms, get_terms
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.operations.agents.battery import BatteryReport, BatterySize
-from gridpact.operations.agents.battery_history import PastSlot, list_past_days
+from gridpact.operations.agents.battery_history import PastSlot
 from gridpact.operations.agents.cautious_schedule import (
     Cases,
     ScheduledSlot,
@@ -56,23 +55,22 @@ def plan_battery(
     context: Context,
     terms: MarketTerms,
     instructions: HomeInstructions,
-    reports: Sequence[BatteryReport],
+    days: Sequence[Sequence[PastSlot]],
+    *,
+    report: BatteryReport,
     vat_permille: int,
 ) -> ModePlan | None:
-    """Plan from the last report; return None without a battery or enough past days.
+    """Plan from a report; return None without a battery or enough past days.
 
     Args:
-        reports: the first report of each slot, in chronological order.
+        days: past days as the member may see them, in chronological order.
         vat_permille: the tax that the member pays on purchases, and does not earn on sales.
     """
     context = context._replace(view=MemberView(context.view, context.party))
     given, zone = instructions.battery, zone_of(terms.time_zone)
-    if given is None:
+    if given is None or len(days) < DAYS_MIN:
         return None
     payer = getattr(context.market.rules, "fee_payer", FeePayer.BUYER)
-    days = list(islice(list_past_days(context, zone, payer, given, reports), DAYS_MAX))[::-1]
-    if len(days) < DAYS_MIN:
-        return None
     length_s = context.market.slot_length_s
     first_s = context.now_s - (context.now_s - terms.start_s) % length_s
     starts = range(first_s, first_s + HORIZON_S, length_s)
@@ -97,7 +95,7 @@ def plan_battery(
         for at_s, tariff, price in zip(starts, own_tariffs, prices, strict=True)
     ]
     cases = Cases(surplus_wh, demand_wh, supply_wh, purchase_margin, sale_margin)
-    return plan_modes(given, reports[-1], starts, slots, cases)
+    return plan_modes(given, report, starts, slots, cases)
 
 
 def plan_modes(

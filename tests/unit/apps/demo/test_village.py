@@ -25,10 +25,10 @@ from gridpact.community.actions.payments.bookings import list_unmatched
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.mail.server import send_text
 from gridpact.community.members.applications import list_pending
-from gridpact.community.members.battery_plans import find_mode_plan
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.community.payments.balances import dues
+from gridpact.community.views.energy_history.market_plan import find_mode_plan
 from gridpact.community.views.trading.certificates import read_certificates
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, SlotState

@@ -24,7 +24,6 @@ from gridpact.apps.web.credentials.challenges import Challenges
 from gridpact.apps.web.framework.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.framework.request_context import WebRequest
 from gridpact.apps.web.framework.site import Part, Site
-from gridpact.community.members.battery_plans import forecast_planned_wh
 from gridpact.community.members.battery_reports import find_current_report
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import SETTINGS
@@ -32,6 +31,7 @@ from gridpact.community.settings import get_status_on
 from gridpact.community.settings.reader import read_settings
 from gridpact.community.trading.own_prices import find_binding_terms, find_next_day
 from gridpact.community.views.energy.coverage import forecast_coverage
+from gridpact.community.views.energy_history.market_plan import forecast_planned_wh
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
@@ -58,6 +58,8 @@ SIGNED_RESPONSES = RESPONSES | {
 }
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _SLOT = re.compile(r"\d{10}")
+_METERED_SUMS = {"day", "shared"}
+"""Public entries that no agent needs. Less its own readings, they show a member its neighbours'."""
 
 
 async def read_signed(
@@ -193,7 +195,7 @@ def _build_state(folder: Path, view: StoreView, member: str) -> MemberState:
             is_past = (_SLOT.fullmatch(suffix) and int(suffix) < first_slot_s) or (
                 _DAY.fullmatch(suffix) and suffix < first_day
             )
-            if not is_past and is_visible(key, member):
+            if not is_past and name not in _METERED_SUMS and is_visible(key, member):
                 entries[key] = view.store.encoded_value(key) or b""
     key = terms_key(view.genesis.markets[0].market)
     if (history := view.get(key, TermsHistory)) is not None:

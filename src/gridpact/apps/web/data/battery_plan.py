@@ -9,14 +9,11 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
-from gridpact.community.members.battery_plans import (
-    find_mode_plan,
-    find_planned_battery,
-    shares_at_common_prices,
-)
+from gridpact.community.members.battery_plans import find_planned_battery, shares_at_common_prices
 from gridpact.community.members.battery_reports import find_current_report, list_battery_reports
 from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.views.energy_history.battery_days import list_battery_days
+from gridpact.community.views.energy_history.market_plan import find_mode_plan
 from gridpact.community.views.energy_history.visible_days import find_slot_start, read_visible_days
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.operations.agents.battery_planner import (

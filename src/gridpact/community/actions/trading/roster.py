@@ -12,7 +12,6 @@ from nacl.exceptions import CryptoError
 from gridpact.community.database.pseudonyms import read_pseudonyms
 from gridpact.community.ledger.witness_rules import find_keyless_witness, seal_witness_key
 from gridpact.community.member_types import Person
-from gridpact.community.members.battery_plans import forecast_planned_wh
 from gridpact.community.members.battery_reports import read_battery_report
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import (
@@ -24,6 +23,7 @@ from gridpact.community.office import (
 from gridpact.community.trading.agents import is_in_custody, open_author
 from gridpact.community.trading.own_prices import RecordCache, needs_signing
 from gridpact.community.views.energy.coverage import forecast_coverage
+from gridpact.community.views.energy_history.market_plan import forecast_planned_wh
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import metering_key

@@ -1,4 +1,4 @@
-"""The past days from which a battery plans in a sharing community.
+"""The past days from which a battery plans.
 
 A plan shows the demand that it expects, so it uses only what the member may see.
 """
@@ -22,22 +22,36 @@ def list_battery_days(
         if sum(own.end_s - own.start_s for own in day.own) != SECONDS_PER_DAY:
             continue
         public = {slot.start_s: slot for slot in day.public}
-        slots = []
+        surpluses_wh = []
         for own in day.own:
             battery_wh = measure_battery_wh(battery, reports, own.start_s, own.end_s)
             if battery_wh is None or own.quality is SlotQuality.ESTIMATED:
                 break
-            slots.append(_estimate_neighbours(own, public.get(own.start_s), battery_wh))
+            surpluses_wh.append(own.export_wh - own.import_wh + battery_wh)
         else:
-            yield slots
+            # A few neighbours need what they once bought that day, or about as much as this home.
+            needed_wh = sum(max(0, -wh) for wh in surpluses_wh) // len(surpluses_wh)
+            usual_wh = max(needed_wh, *(own.sold_wh for own in day.own))
+            yield [
+                _estimate_neighbours(own, public.get(own.start_s), surplus_wh, usual_wh)
+                for own, surplus_wh in zip(day.own, surpluses_wh, strict=True)
+            ]
 
 
-def _estimate_neighbours(own: Slot, public: Slot | None, battery_wh: int) -> PastSlot:
-    """Fill in withheld sums from the shares that the member sold and bought, as if pro rata."""
-    surplus_wh = own.export_wh - own.import_wh + battery_wh
+def _estimate_neighbours(
+    own: Slot, public: Slot | None, surplus_wh: int, usual_wh: int
+) -> PastSlot:
+    """Fill in withheld sums from the shares that the member sold and bought, as if pro rata.
+
+    Args:
+        usual_wh: the neighbours' demand to assume without any sum. A battery that follows the
+            meter sells nothing at night, and so would never learn that anybody buys then.
+    """
     demand_wh = max(public.import_wh if public else 0, own.import_wh, own.sold_wh)
     supply_wh = max(public.export_wh if public else 0, own.export_wh)
     is_supply_withheld = public is None or not public.export_wh
+    if is_supply_withheld and not (public and public.import_wh):
+        demand_wh = max(demand_wh, own.import_wh + usual_wh)
     if is_supply_withheld and own.import_wh:
         supply_wh = max(supply_wh, demand_wh * own.bought_wh // own.import_wh)
     elif is_supply_withheld and surplus_wh > 0 and not own.export_wh:

@@ -5,22 +5,24 @@ import shutil
 
 import msgspec
 import pytest
-from tests.support.battery_street import SUNNY_DAY, found_sunny_street
+from tests.support.battery_street import SUNNY_DAY, Street, found_sunny_street
 from tests.support.contract_days import instruct, list_orders
 from tests.unit.apps.web.member.member_client import browse, read_form, switch_member
 from tests.unit.apps.web.member.test_schedule import create_token
 
 from gridpact.apps.client.outlook import Outlook
 from gridpact.apps.meter.home_assistant import build_discovery
-from gridpact.community.members.battery_plans import find_mode_plan
+from gridpact.apps.web.api.member import _build_state
 from gridpact.community.members.battery_reports import (
     expire_battery_reports,
     list_battery_reports,
 )
-from gridpact.community.office import Office
+from gridpact.community.office import LEDGER, Office
+from gridpact.community.views.energy_history.market_plan import find_mode_plan
 from gridpact.core.model import Side
 from gridpact.operations.agents.battery import HomeBattery
 from gridpact.operations.agents.contract import find_instructions
+from gridpact.operations.view import read_ledger
 
 
 @pytest.fixture(scope="module")
@@ -94,3 +96,24 @@ def test_the_form_stores_the_battery(street):
         assert 'id="battery-modes"' in client.get("/me/schedule").text
     stored = find_instructions(Office.open(street.folder).view, "m2").battery
     assert stored == HomeBattery(capacity_kwh=8, power_kw=3, allow_grid_charging=True)
+
+
+def test_a_neighbours_withheld_readings_change_nothing_that_the_owner_gets(street, tmp_path):
+    """The owner's meter shows nothing at night, so its own share is the same in both streets."""
+    quiet_day = [SUNNY_DAY[0], *[(-100, -300)] * 5, *SUNNY_DAY[6:]]
+    (tmp_path / "other").mkdir()
+    other = Street(tmp_path / "other", "auction", 2, [0], wait="6d")
+    other.live(quiet_day * 5)
+    other.live(quiet_day[:7])
+    results = []
+    for folder in (street.folder, other.folder):
+        with browse(folder) as client:
+            client.post("/me/schedule", data={"spare_power": "on"})
+            home = client.get("/api/household", headers=create_token(client)).json()
+        with read_ledger(folder / LEDGER) as view:
+            state = _build_state(folder, view, "m1")
+        assert state.planned_net_wh
+        assert home["spare_power"]
+        sums = {key: value for key, value in state.entries.items() if key.startswith("day/")}
+        results.append((home, state.planned_net_wh, state.coverage, sums))
+    assert results[0] == results[1]
