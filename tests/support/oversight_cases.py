@@ -276,7 +276,7 @@ def _list_acknowledgement_rows(make):
     ]
 
 
-def _list_identity_rows(make):
+def list_identity_rows(make):
     body, hashes = OVERSIGHT_BODIES[Kind.RECORD_IDENTITY]
     return [make("not the office", "ann", body, hashes), make("", OPERATOR, body, hashes)]
 
@@ -288,5 +288,4 @@ ROWS = {
     Kind.CONFIRM_READINGS: lambda make: _list_day_rows(make, Kind.CONFIRM_READINGS, WITNESS),
     Kind.RELEASE_READINGS: lambda make: _list_day_rows(make, Kind.RELEASE_READINGS, TOWN),
     Kind.ACKNOWLEDGE_NOTICES: _list_acknowledgement_rows,
-    Kind.RECORD_IDENTITY: _list_identity_rows,
 }
