@@ -125,7 +125,7 @@ def page_of(document: Document, *, with_payment: bool = True) -> dict[str, Any]:
     check = [
         translator.gettext("Check code"),
         document.check_code,
-        translator.gettext("All members have the same code for this period: compare it."),
+        translator.gettext("It identifies the records, but not who keeps them."),
     ]
     return {
         "language": document.language.partition("_")[0],

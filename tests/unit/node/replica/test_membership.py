@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import shutil
 from contextlib import closing
+from datetime import date
 from pathlib import Path
 
 import pytest
@@ -15,13 +16,17 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 from tests.unit.node.replica.test_validator import Network, until
 
+from gridpact.community.billing.commit_attachment import prove_commit
+from gridpact.community.views.proofs.trust import UnconfirmedError, confirm_block
 from gridpact.consensus.pbft.certificates import certifies_keys
 from gridpact.consensus.pbft.state_transfer import CATCH_UP
 from gridpact.consensus.state_machine import Reconfigure, TimerFired
+from gridpact.core.codec import encode
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.anchoring.transactions import chain_key
 from gridpact.ledger.anchoring.types import SlaveChain
 from gridpact.ledger.governance.types import Admission, Changes
+from gridpact.ledger.kernel.proofs import ProofError
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore, SimulatedKeys
 from gridpact.node.candidacy import ValidatorKeys
@@ -209,6 +214,28 @@ def test_proofs_verify_from_the_genesis_alone(network, tmp_path, name, is_restor
         assert call("prove", ledger, "--decision", height, "-o", proof).code == 0
         assert call("verify", proof, "--validators", genesis).code == 0
     assert call("verify", proof, "--validators", network.homes["f1"]).code == 0
+
+
+def test_a_documents_commit_proof_confirms_only_its_own_block(network):
+    ledger, genesis = network.homes["n2"] / LEDGER, network.homes["f1"] / GENESIS
+    with open_store(network, "n2") as store:
+        first, filled, empty = map(store.record, (1, store.height() - 1, store.height()))
+    assert (bool(filled.transactions), empty.transactions) == (True, 0)  # an idle ledger
+    for record in (filled, empty):
+        commit = prove_commit(ledger, encode(record))
+        assert confirm_block(genesis, record, "", date.min, commit).evidence == "commit-proof"
+        for forged in (first, replace(record, market_root=first.market_root)):
+            with pytest.raises(ProofError):
+                confirm_block(genesis, forged, "", date.min, commit)
+        with pytest.raises(ProofError):
+            confirm_block(genesis, record, "", date.max, commit)
+        with pytest.raises(UnconfirmedError):
+            confirm_block(genesis, record, "", date.min, b"")
+    # A validator that began from a snapshot lacks the first block, and falls back on the proof.
+    commit = prove_commit(network.homes["f4"] / LEDGER, encode(first))
+    assert prove_commit(network.homes["n4"] / LEDGER, encode(first)) == b""
+    restored = confirm_block(network.homes["n4"], first, "", date.min, commit)
+    assert restored.evidence == "commit-proof"
 
 
 @pytest.mark.parametrize("rules", [5, 6])

@@ -19,6 +19,7 @@ from gridpact.ledger.app.genesis_files import genesis_from_bytes
 from gridpact.ledger.app.proof_values import open_claim
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.check_code import HASH_DIGITS, digits_from
+from gridpact.ledger.kernel.key_parts import parse_bill_key
 from gridpact.ledger.kernel.proofs import ProofError, check_proof, read_proof
 from gridpact.ledger.rules.identities import IDENTITIES_SINCE
 
@@ -76,7 +77,8 @@ def print_verified_invoice(
     genesis = genesis_from_bytes(encoded_genesis) if encoded_genesis else None
     if validators:
         commit = files.get(COMMIT.format(height=record.height), b"")
-        confirmation = confirm_block(validators, record, data.parse_last_day(), commit)
+        period = parse_bill_key(entry.statement.key).name
+        confirmation = confirm_block(validators, record, period, data.parse_last_day(), commit)
         facts["trusted"], genesis = confirmation.evidence, genesis or confirmation.genesis
         heading, trust = _describe_trust(confirmation, validators, record.height)
     has_partners = genesis is not None and len(genesis.validators) > 1
@@ -119,4 +121,5 @@ def _describe_trust(confirmation: Confirmation, home: Path, height: int) -> tupl
         return f"the ledger in {home} has block {height}", [source]
     founders = ", ".join(validator.party for validator in confirmation.genesis.validators)
     signers = f"they are the founders in {home} ({founders}), or successors that these admitted"
-    return f"a quorum of validators signed the state of block {height}", [signers, source]
+    limit = "only a partner's ledger or page also shows that the bill was complete in that block"
+    return f"a quorum of validators signed the state of block {height}", [signers, source, limit]

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from gridpact.ledger.rules.genesis import Genesis
 
 _REASONS = {
-    Finding.BEHIND: "its block is newer than the last one in this folder",
+    Finding.BEHIND: "this validator's ledger does not have it, or not yet",
     Finding.BEFORE: "its block may be older than the ledger of this validator",
     Finding.OTHER_LEDGER: "it comes from another ledger than that of these validators",
     Finding.OTHER_BLOCK: "its block is not in this validator's ledger",
     Finding.ENDED_LEDGER: "it comes from a ledger that the community had already left",
-    Finding.EARLY_BLOCK: "its block is from before the end of its period",
+    Finding.EARLY_BLOCK: "its block is from before the period's bills were complete",
 }
 
 
@@ -41,11 +41,14 @@ class Confirmation(NamedTuple):
     genesis: Genesis
 
 
-def confirm_block(home: Path, record: Record, last_day: date, commit: bytes) -> Confirmation:
+def confirm_block(
+    home: Path, record: Record, period: str, last_day: date, commit: bytes
+) -> Confirmation:
     """Confirm a block by the ledger in a validator's folder, or else by its commit proof.
 
     Args:
         home: a validator's folder, or its public files as `trusted_by` takes them.
+        period: the period in the key of the proved bill.
         last_day: the last day of the document's period.
         commit: the commit proof in the document; empty if it has none.
 
@@ -58,14 +61,14 @@ def confirm_block(home: Path, record: Record, last_day: date, commit: bytes) -> 
     genesis = read_genesis(folder if folder.is_file() else folder / GENESIS)
     is_same_chain = record.genesis == genesis_hash(genesis)
     if has_ledger:
-        block_hash = record_hash(record)
-        claim = BlockClaim(record.genesis, record.height, block_hash, record.time_s, last_day)
-        finding = look_up_block(home, claim)
+        block = record.genesis, record.height, record_hash(record), record.time_s
+        finding = look_up_block(home, BlockClaim(*block, last_day, period))
         if finding is Finding.CONFIRMED:
             return Confirmation("ledger", genesis)
         if finding.is_contradiction:
             raise ProofError(_REASONS[finding])
-        if not (commit and is_same_chain):
+        # A commit proof fills the gap below a snapshot. It cannot show that a bill was issued.
+        if not (finding is Finding.BEFORE and commit and is_same_chain):
             raise UnconfirmedError(_REASONS[finding])
     if not is_same_chain:
         if genesis.succession:  # Only the ledger shows whether the community had moved by then.
