@@ -36,6 +36,7 @@ from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.app.genesis6 import remove_policy
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_bytes
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Privacy, account_key
@@ -222,7 +223,7 @@ def _encode_for_agents(genesis: Genesis) -> bytes:
     """Encode a genesis so that the agents of 0.5.0 can read it; no agent needs what is left out."""
     if genesis.app_version >= EXTENSION_SINCE:
         terms = [item.remove_extension() for item in genesis.terms]
-        genesis = replace(genesis, app_version=EXTENSION_SINCE - 1, terms=terms)
+        genesis = replace(remove_policy(genesis), app_version=EXTENSION_SINCE - 1, terms=terms)
     return genesis_to_bytes(genesis)
 
 
