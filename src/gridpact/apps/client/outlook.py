@@ -133,6 +133,9 @@ class Outlook(msgspec.Struct, frozen=True):
     """The next 24 hours; empty without a current plan, and null unless the battery plans."""
     spare_power: list[SparePower] | None = None
     """The next 24 hours; empty with too few readings, and null unless the member asks for it."""
+    is_ledger_only: bool = False
+    """True on a partner's server. Its prices, savings and plans are without VAT, and ignore a
+    supplier's price that only the office has."""
 
     def find_setpoints(self, at_s: float) -> Setpoints:
         """Return the values that hold at a time, given in Unix seconds."""

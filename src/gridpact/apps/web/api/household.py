@@ -40,6 +40,8 @@ class DayEnergy(msgspec.Struct):
     """Saving before fees against the retail price and the feed-in tariff, in currency units."""
     is_estimated: bool
     """Whether some readings are estimated or provisional. A missing one may count as zero."""
+    is_saving_known: bool = True
+    """False on a partner's server for a day that is shared by a key; `saved` is then 0."""
 
 
 class Rate(msgspec.Struct):
@@ -175,6 +177,7 @@ def _build_day(context: RequestContext, member: str, day: date, totals: Totals) 
         None if share is None else round(100 * share, 1),
         round(saved, 2),
         bool(totals.estimated_days),
+        not totals.uncompared_days,
     )
 
 

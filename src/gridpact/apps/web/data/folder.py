@@ -60,6 +60,11 @@ class MarketFolder:
         return all(terms.has_trading for terms in self.node.genesis.terms)
 
     @cached_property
+    def lacks_office(self) -> bool:
+        """Whether real members' figures lack what only the office knows, such as their VAT."""
+        return self.community is None and not self.history.shows_everything
+
+    @cached_property
     def has_validators(self) -> bool:
         """Whether pages speak of validators: false for a community with its ledger on one computer.
 

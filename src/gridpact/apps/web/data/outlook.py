@@ -71,8 +71,9 @@ def build_outlook(folder: MarketFolder, member: str, now: datetime, currency: st
     ]
     report = find_current_report(folder.path, member, now_s)
     charge = StateOfCharge(localize(report.at_s), report.charge_permille / 10) if report else None
+    slots = spare.slots if spare else None
     return Outlook(
-        now, currency, schedule, limits, prices, charge, modes, spare.slots if spare else None
+        now, currency, schedule, limits, prices, charge, modes, slots, folder.lacks_office
     )
 
 

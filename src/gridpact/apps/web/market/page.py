@@ -241,11 +241,12 @@ def _describe_price(state: MarketState, day: MarketDay, context: RequestContext)
     office = context.folder.community
     vat_permille = office.read().office.settings.get_vat_permille(day.day) if office else 0
     full = add_vat(turnover // sum(slot.energy_wh for slot in priced) + fee, vat_permille)
-    note = translator.gettext(
-        "{price} {unit} with all charges",
-        price=translator.format_fraction(full, MICRO_PER_CENT, 1),
-        unit=unit,
-    )
+    shown = translator.format_fraction(full, MICRO_PER_CENT, 1)
+    note = translator.gettext("{price} {unit} with all charges", price=shown, unit=unit)
+    if context.folder.lacks_office:
+        note = translator.gettext(
+            "{price} {unit} with network fee, without VAT", price=shown, unit=unit
+        )
     return Figure(label, price, unit, note)
 
 

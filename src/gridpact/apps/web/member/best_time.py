@@ -40,6 +40,7 @@ class PriceCurve:
     """Whether the member has fed in recently."""
     is_forecast: bool = True
     """False if the prices are only the grid's, whose cheapest hours may be those without sun."""
+    lacks_vat: bool = False
 
     @property
     def prices(self) -> list[int]:
@@ -105,7 +106,7 @@ class PriceCurve:
         translator, prices, windows = self.axis.translator, self.prices, self.windows
         unit = get_price_unit(translator.currency)
         title = translator.gettext("{unit}, expected, with fee and any VAT", unit=unit)
-        if self.is_sale:
+        if self.is_sale or self.lacks_vat:
             title = translator.gettext("{unit}, expected, without VAT", unit=unit)
         tips = [
             f"{self.axis.format_time(hour.start_s)} {self._format_price(price, 1)}"
@@ -186,4 +187,6 @@ def find_best_time(context: RequestContext) -> BestTime | None:
     since = context.today - timedelta(AGE_DAYS_MAX)
     sums = context.folder.history.sum_member(context.member, since, context.today)
     axis = TimeAxis(context.now, context.translator)
-    return BestTime(PriceCurve(axis, expected.hours, has_plant=sums.export_wh > 0), expected.days)
+    lacks_vat = context.folder.lacks_office
+    curve = PriceCurve(axis, expected.hours, has_plant=sums.export_wh > 0, lacks_vat=lacks_vat)
+    return BestTime(curve, expected.days)

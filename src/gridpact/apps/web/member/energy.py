@@ -202,6 +202,10 @@ class EnergyReader:
         sale = add_charges(Side.OFFER, totals.earned_nano, totals.sold_wh)
         if saving:
             return _Prices(saving.price_micro_per_kwh, sale)
+        if self._context.folder.lacks_office:
+            is_known = totals.bought_wh and not totals.uncompared_days
+            cost_nano = totals.paid_nano + totals.network_fee_nano
+            return _Prices(cost_nano // totals.bought_wh if is_known else None, sale)
         return _Prices(add_charges(Side.BID, totals.paid_nano, totals.bought_wh), sale)
 
     def _compute_slot_prices(self, slot: Slot) -> _Prices:

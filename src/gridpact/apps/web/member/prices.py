@@ -14,6 +14,7 @@ from gridpact.core.model import FeePayer, Side, SlotState, SlotTariff
 from gridpact.core.units import PERMILLE
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.own_prices import get_own_tariff
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 
 
@@ -86,6 +87,11 @@ def _read_tariffs(
     with context.folder.read_ledger() as view:
         market = view.genesis.markets[0]
         slots = {s: view.get(slot_key(market.market, s), SlotState) for s in starts_s}
+        tariffs = {
+            start_s: get_own_tariff(view, market.market, context.member, start_s, slot.tariff)
+            for start_s, slot in slots.items()
+            if slot
+        }
     payer = getattr(market.rules, "fee_payer", FeePayer.BUYER)
 
     def convert(tariff: SlotTariff) -> Charges:
@@ -94,4 +100,4 @@ def _read_tariffs(
             return Charges(-fee, 0, tariff.feed_in_micro_per_kwh)
         return Charges(fee, 0, tariff.retail_micro_per_kwh)
 
-    return {s: convert(slot.tariff) if slot else Charges() for s, slot in slots.items()}
+    return {s: convert(tariffs[s]) if s in tariffs else Charges() for s in slots}

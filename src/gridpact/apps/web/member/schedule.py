@@ -76,7 +76,14 @@ def _render_page(request: WebRequest, rejected: Form | None) -> Response[str]:
     best_time = find_best_time(context)
     has_plant = best_time is not None and best_time.curve.has_plant
     curves = [
-        PriceCurve(axis, hours, side == Side.OFFER, has_plant, is_forecast=best_time is not None)
+        PriceCurve(
+            axis,
+            hours,
+            side == Side.OFFER,
+            has_plant,
+            is_forecast=best_time is not None,
+            lacks_vat=folder.lacks_office,
+        )
         for side in list_sides(person)
     ]
     outlook = build_outlook(folder, member, context.now, context.site.currency)

@@ -15,13 +15,15 @@ from gridpact.community.views.energy.savings import add_slot_prices, gain_nano
 from gridpact.community.views.energy.types import MeteredEnergy, Totals, add_totals
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
-from gridpact.core.model import BillLine, LineKind, SlotState
+from gridpact.core.model import BillLine, LineKind, SlotState, SlotTariff
 from gridpact.core.units import money_nano
+from gridpact.ledger.billing.line_details import parse_supplier_price
 from gridpact.ledger.carbon.corrections import read_corrected_carbon
 from gridpact.ledger.carbon.days import get_carbon_day
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.own_prices import get_own_tariff
+from gridpact.ledger.rules.terms import get_terms_on, is_real_market
 
 if TYPE_CHECKING:
     from gridpact.community.settings import Settings
@@ -68,18 +70,23 @@ def compute_totals(
     mg_per_kwh = office.settings.grid_co2_mg_per_kwh if office else None
     if mg_per_kwh is None:
         mg_per_kwh = _read_grid_mg_per_kwh(source)
+    is_real = is_real_market(source.view, source.market.market)
+    standing = _find_standing_tariff(source) if is_real and table is not None else None
+    # The comparison prices of a day that is shared by a key are not on the ledger.
+    is_compared = office is not None or standing is not None or (table is not None and not is_real)
     totals = {}
     for member, (import_wh, export_wh, lines, is_estimated) in results.items():
         bought_wh, sold_wh, paid_nano, earned_nano = sum_exchanges(lines)
         grid_nano = [sum(line.amount_nano for line in lines if line.kind == kind) for kind in _GRID]
         balance_nano = sum(line.amount_nano for line in lines)
         statement = read_corrected_carbon(source.view, member, source.day) if has_carbon else None
+        saved_nano = network_fee_nano = 0
         if office is not None:
             saved_nano = _compute_gain_nano(lines, office, member)
-        elif table is not None:
+        elif standing is not None:
+            saved_nano, network_fee_nano = _compare_lines_nano(lines, standing)
+        elif table is not None and is_compared:
             saved_nano = _compare_with_tariff_nano(source, table, member, lines)
-        else:
-            saved_nano = 0  # the comparison prices of a shared day are not on the ledger
         totals[member] = Totals(
             import_wh=max(import_wh, bought_wh),
             export_wh=max(export_wh, sold_wh),
@@ -98,6 +105,8 @@ def compute_totals(
             traced_co2_ug=statement.load_ug if statement else 0,
             days=1,
             estimated_days=int(is_estimated),
+            network_fee_nano=network_fee_nano,
+            uncompared_days=int(not is_compared),
         )
         if office is not None:
             with suppress(InputError, KeyError):  # Without the tax rate, no saving is claimed.
@@ -167,10 +176,35 @@ def _compute_gain_nano(lines: Iterable[BillLine], office: OfficeTerms, member: s
         return 0
 
 
+def _find_standing_tariff(source: DaySource) -> SlotTariff | None:
+    terms = get_terms_on(source.view, source.market.market, source.day)
+    if terms is not None and terms.first_day <= source.day:
+        return terms.build_tariff(source.day)
+    # A move to another market leaves the old terms behind, but keeps the slots.
+    slot = source.view.get(slot_key(source.market.market, source.slot_starts[0]), SlotState)
+    return slot.tariff if slot else None
+
+
+def _compare_lines_nano(lines: Sequence[BillLine], standing: SlotTariff) -> tuple[int, int]:
+    """Return the gain that `gain_nano` finds without VAT, and the network fee that it deducts."""
+    saved_nano = network_fee_nano = 0
+    for line in lines:
+        supplier, energy_wh = parse_supplier_price(line), get_energy_wh(line)
+        if line.kind == LineKind.PURCHASE:
+            retail = supplier.price_micro_per_kwh if supplier else standing.retail_micro_per_kwh
+            fee = (supplier or standing).network_fee_micro_per_kwh
+            saved_nano += line.amount_nano + money_nano(retail - fee, energy_wh)
+            network_fee_nano += money_nano(fee, energy_wh)
+        elif line.kind == LineKind.SALE:
+            feed_in = supplier.price_micro_per_kwh if supplier else standing.feed_in_micro_per_kwh
+            saved_nano += line.amount_nano - money_nano(feed_in, energy_wh)
+    return saved_nano, network_fee_nano
+
+
 def _compare_with_tariff_nano(
     source: DaySource, table: DayTable, member: str, lines: Iterable[BillLine]
 ) -> int:
-    """Return a member's gain against trading the same energy with the grid, without VAT."""
+    """Return a simulated member's gain against trading the same energy with the grid."""
     saved_nano = 0
     for line in lines:
         if line.kind == LineKind.NETWORK_FEE and not line.amount_nano:

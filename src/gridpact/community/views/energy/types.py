@@ -55,6 +55,10 @@ class Totals(Struct, frozen=True, gc=False):
     """The same difference for `sold_wh` at the feed-in price, without VAT."""
     own_price_days: int = 0
     """Number of days whose energy is compared with the member's binding prices."""
+    network_fee_nano: int = 0
+    """The network fee on `bought_wh`, whoever bills it. Only a partner's server computes it."""
+    uncompared_days: int = 0
+    """Number of days without a known saving and network fee, because only the office has them."""
 
     @property
     def grid_import_wh(self) -> int:
