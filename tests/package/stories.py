@@ -433,3 +433,31 @@ def test_four_machines_found_a_consortium_and_trade(installed: list[Path], boot:
     server.wait_until(lambda: "validator bank" not in server.run("gridpact server list"), 2)
     partners["bank"].run("gridpact server list; systemctl stop gridpact-node@bank")
     server.wait_until(lambda: "validator bank" in server.run("gridpact server list"), 2)
+
+
+@pytest.mark.parametrize("debian", ["12"], indirect=True, ids=["debian12"])
+def test_an_existing_community_moves_onto_validators(installed: list[Path], boot: Boot) -> None:
+    """The commands are those of the operator's handbook."""
+    server = boot("sonnfeld", installed)
+    folder = add_released_community(server)
+    documents = hash_files(server, f"{folder}/documents")
+    partner = boot("werk", installed)  # One machine runs the validators of all partners.
+    for name in PARTNERS:
+        partner.run(f"gridpact server apply {name} --host werk.test")
+        shutil.copy(partner.locate(f"{name}.candidate"), server.locate("."))
+    options = " ".join(f"--validator {name}.candidate" for name in PARTNERS)
+    move = f"{RUN} move sonnfeld --host sonnfeld.test {options}"
+    server.run(
+        f"systemctl stop gridpact@sonnfeld; {move} --dry-run; {move}\n"
+        "gridpact server add sonnfeld --store-passphrase",
+        GRIDPACT_PASSPHRASE=recordings.PASSPHRASE,
+    )
+    shutil.copy(server.locate("sonnfeld.genesis.json"), partner.locate("."))
+    for name in PARTNERS:
+        partner.run(f"gridpact server join {name} --genesis sonnfeld.genesis.json")
+    server.run(f"{RUN} move sonnfeld; gridpact server add sonnfeld")
+    wait_for_site(server, "sonnfeld")
+    assert server.is_active("gridpact-node@sonnfeld")
+    assert hash_files(server, f"{folder}/documents") == documents
+    bill_october(server, folder)
+    partner.run("gridpact server run werk ledger audit werk/ledger")

@@ -68,9 +68,23 @@ def add_community(
         call("systemctl", "reload-or-restart", "caddy")
     elif url:
         yield f"! Caddy is not installed. Let your proxy pass {url} to port {settings['PORT']}."
+    if _awaits_validator(instance):
+        yield from export_genesis(instance)
+        start_services(instance, [instance.node_unit])
+        yield "Once all have joined, finish the move and start the web app:"
+        yield f"  gridpact server run {name} community move {name}"
+        yield f"  gridpact server add {name}"
+        return
     _stop_and_update(instance)
     start_services(instance, instance.list_units())
     yield from _describe_start(instance, url)
+
+
+def _awaits_validator(instance: Instance) -> bool:
+    """Return whether a move needs the validator. An update would fail, and keep it stopped."""
+    from gridpact.community.office import is_moving
+
+    return instance.node_unit in instance.list_units() and is_moving(instance.folder)
 
 
 def _check_init_options(instance: Instance, options: Sequence[str]) -> None:

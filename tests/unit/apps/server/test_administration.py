@@ -7,7 +7,7 @@ import os
 import platform
 import socket
 from base64 import b64encode
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 from functools import partial
 from pathlib import Path
 
@@ -15,13 +15,22 @@ import pytest
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.apps.server import PUBLIC_URL, caddy, instance, overview, passphrases, services, users
+from gridpact.apps.server import (
+    PUBLIC_URL,
+    caddy,
+    communities,
+    instance,
+    overview,
+    passphrases,
+    services,
+    users,
+)
 from gridpact.apps.server.communities import add_community
 from gridpact.apps.server.instance import Instance, choose_port, list_instances
 from gridpact.apps.server.passphrases import replace_credential
 from gridpact.apps.server.users import copy_argument
 from gridpact.apps.server.worker import try_passphrase
-from gridpact.community.office import KEY
+from gridpact.community.office import KEY, MOVE
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import CREDENTIAL, PASSPHRASE, find_passphrase, new_key
 
@@ -196,3 +205,16 @@ def test_the_list_warns_of_another_releases_package(werk, tmp_path, monkeypatch,
         overview.RELEASE_FILE.write_text(f"{built_for}\n")
     result = CliRunner().invoke(app, "server list --json")
     assert len(json.loads(result.stdout)["warnings"]) == count
+
+
+def test_an_unfinished_move_starts_only_the_validator_and_is_not_updated(werk, monkeypatch):
+    (werk.folder / "node.json").touch()
+    (werk.folder / MOVE).mkdir()
+    (werk.folder / MOVE / "committed").touch()
+    started = []
+    monkeypatch.setattr(communities, "require_units", lambda _: None)
+    monkeypatch.setattr(communities, "provide_user", nullcontext)
+    monkeypatch.setattr(communities, "export_genesis", lambda _: ["the genesis file"])
+    monkeypatch.setattr(communities, "start_services", lambda _, units: started.extend(units))
+    assert "the genesis file" in list(add_community("werk", "", [], None, lambda _: b""))
+    assert started == [werk.node_unit]
