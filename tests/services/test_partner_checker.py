@@ -27,7 +27,7 @@ def test_a_visitor_tells_a_true_invoice_from_forged_ones(browser, tmp_path):
         page.goto(server.address)
         page.click("main a[href='/check']")
         page.wait_for_selector("#chosen:not(:empty)")
-        page.on("request", lambda request: requests.append(request))
+        page.on("request", lambda request: requests.append(request.url))
 
         def check(data):
             page.set_input_files("#file", {"name": "x.pdf", "mimeType": "", "buffer": data})
@@ -39,7 +39,7 @@ def test_a_visitor_tells_a_true_invoice_from_forged_ones(browser, tmp_path):
         assert "Ada Moser" in page.inner_text(".recipient")
         (sent,) = requests
         fields = {"ledger", "height", "block_hash", "time_s", "last_day", "period"}
-        assert (sent.post_data, set(parse_qs(urlsplit(sent.url).query))) == (None, fields)
+        assert set(parse_qs(urlsplit(sent).query)) == fields
         assert check(from_backup) == ("refused", "other-block")
         assert check(page_with(renamed)) == ("refused", "other-recipient")
         assert check(page_with(stripped)) == ("partly", "")

@@ -27,6 +27,7 @@ from gridpact.ledger.days.types import (
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.policy.moves import PAUSE
+from gridpact.ledger.rules.identities import IDENTITIES_SINCE, IDENTITY, Identity
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.succession.types import HANDOVER
 from gridpact.node.membership.layout import LEDGER
@@ -44,6 +45,7 @@ _BILLING_BODIES: dict[int, type[SettleDay | BillDay | IssueDocuments]] = {
     Kind.BILL_DAY: BillDay,
     Kind.ISSUE_DOCUMENTS: IssueDocuments,
 }
+_SAMPLED_IDENTITIES = 8
 _SELECT = "SELECT envelope, verdict FROM transactions WHERE height "
 _LATER = f"{_SELECT} > ? ORDER BY height, seq LIMIT ?"
 _EARLIER = f"{_SELECT} <= ? ORDER BY height DESC, seq DESC LIMIT ?"
@@ -108,6 +110,21 @@ def look_up_block(home: Path, claim: BlockClaim) -> Finding:
             if finding is not Finding.BEHIND:  # The oldest ledger decides.
                 finding = _judge_unknown_ledger(frozen, claim)
     return finding
+
+
+def needs_recipient(store: LedgerStore, claim: BlockClaim) -> bool:
+    """Return whether documents under a confirmed block must carry the proof of their recipient."""
+    if (
+        store.genesis.app_version >= IDENTITIES_SINCE
+        and genesis_hash(store.genesis) == claim.ledger
+    ):
+        return True
+    # The state does not say when the rules were raised, but the office then records all hashes.
+    for key in store.keys_with_prefix(f"{IDENTITY}/")[:_SAMPLED_IDENTITIES]:
+        identity = decode(Identity, store.encoded_value(key) or b"")
+        if min(identity.name_since_s, identity.iban_since_s, identity.vat_since_s) < claim.time_s:
+            return True
+    return False
 
 
 def _look_up_stored(store: LedgerStore, claim: BlockClaim, *, has_ended: bool) -> Finding:

@@ -19,7 +19,12 @@ from gridpact.apps.web.framework.site import Part
 from gridpact.community.governance.seats import find_own_seat
 from gridpact.core.text.translation import Message
 from gridpact.ledger.policy.office import list_office_validators
-from gridpact.node.verification.block_lookup import BlockClaim, look_up_block
+from gridpact.node.verification.block_lookup import (
+    BlockClaim,
+    Finding,
+    look_up_block,
+    needs_recipient,
+)
 
 _Hash = Annotated[str, QueryParameter(pattern=r"^[0-9a-f]{64}\Z")]
 _Natural = Annotated[int, QueryParameter(ge=0, le=2**62)]
@@ -66,7 +71,7 @@ def look_up(
     time_s: _Natural,
     last_day: FromQuery[date] = date.min,
     period: Annotated[str, QueryParameter(max_length=64)] = "",
-) -> dict[str, str]:
+) -> dict[str, str | bool]:
     """Say whether a block is in this partner's ledger. No member is named in either direction."""
     folder = get_context(request).folder
     if name_partner(folder) is None:
@@ -74,7 +79,10 @@ def look_up(
     claim = BlockClaim(
         bytes.fromhex(ledger), height, bytes.fromhex(block_hash), time_s, last_day, period
     )
-    return {"finding": look_up_block(folder.path, claim).value}
+    finding = look_up_block(folder.path, claim)
+    with folder.read_ledger() as view:
+        is_needed = finding is Finding.CONFIRMED and needs_recipient(view.store, claim)
+    return {"finding": finding.value, "needs_recipient": is_needed}
 
 
 INVOICE_CHECK = Part([show_checker, download_checker, look_up])

@@ -19,7 +19,7 @@ from tests.support.trading_community import run
 from gridpact.apps.sites.folder import open_site
 from gridpact.community.office import LEDGER
 from gridpact.node.storage.predecessors import PREDECESSORS
-from gridpact.node.verification.block_lookup import Finding, look_up_block
+from gridpact.node.verification.block_lookup import Finding, look_up_block, needs_recipient
 from gridpact.operations.view import read_ledger
 
 OTHER = bytes(32)
@@ -57,6 +57,14 @@ def test_a_genuine_block_with_incomplete_bills_is_rejected(invoiced):
     assert look_up_block(consortium.third, early) is Finding.EARLY_BLOCK
 
 
+def test_a_recipients_proof_is_needed_once_the_ledger_has_hashes(invoiced):
+    consortium, _, honest = invoiced
+    earlier = honest._replace(ledger=OTHER)  # as of a predecessor, whose genesis says nothing
+    with read_ledger(consortium.office / LEDGER) as view:
+        assert not needs_recipient(view.store, earlier._replace(time_s=1))
+        assert needs_recipient(view.store, earlier._replace(time_s=FAR_S))
+
+
 def test_invoices_from_before_a_move_need_the_old_ledger(tmp_path):
     office = community_folder.new_office(tmp_path)
     community_folder.month(office)
@@ -88,6 +96,6 @@ def test_a_partner_answers_visitors_and_the_office_does_not(invoiced, is_partner
         if not is_partner:
             assert answer.status_code == 404
             return
-        assert answer.json() == {"finding": "confirmed"}
+        assert answer.json() == {"finding": "confirmed", "needs_recipient": True}
         for bad in ({"height": 2**64}, {"ledger": "x"}, {"last_day": "0"}, {"period": "x" * 99}):
             assert client.get("/check/block", params=query | bad).status_code == 400

@@ -77,7 +77,7 @@ export async function check(data, typed) {
     else others.push(await billOf(further));
   }
   const document = xml && documentOf(xml, bill, currency, others, entries);
-  if (document) document.recipient = await checkRecipient(document, recipient, read);
+  if (document) document.recipient = await checkRecipient(document, recipient, read.hash);
   const { hash, record } = read;
   return { ...bill, document, currency, key: entry.key, hash, record, height: record.height };
 }

@@ -23,13 +23,14 @@ async function lookUp({ record, hash, period, document: paper }) {
   }
   const answer = await fetch(`check/block?${query}`, { credentials: "omit" }).catch(() => null);
   must(answer?.status !== 400, "unreadable", "its block or period is malformed");
-  const { finding } = (answer?.ok && (await answer.json().catch(() => null))) || {};
+  const { finding, needs_recipient: needsRecipient } =
+    (answer?.ok && (await answer.json().catch(() => null))) || {};
   must(finding === "confirmed", REASONS[finding] ?? "no-answer",
     `block ${record.height} (${hash}) of the ledger ${hex(record.genesis)}: ${finding ?? "no answer"}`);
+  return { isConfirmed: true, needsRecipient };
 }
 
 checkWith(async (data) => {
   const found = await check(data, null);
-  await lookUp(found);
-  return { ...found, isConfirmed: true };
+  return { ...found, ...(await lookUp(found)) };
 });

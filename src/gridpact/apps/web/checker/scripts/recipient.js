@@ -9,9 +9,6 @@ import { decode, hash, natural, struct } from "./wire.js";
 const IDENTITY = struct({
   name: hash, iban: hash, vat: hash, nameSince: natural, ibanSince: natural, vatSince: natural,
 });
-const IDENTITIES_SINCE = 10n;
-/** Indexes of fields of the genesis. */
-const RULES = 1, VALIDATORS = 8;
 
 /** Return the time since which the ledger has a party's details; null if they differ. */
 async function compare(party, attached, blockHash) {
@@ -34,26 +31,20 @@ async function compare(party, attached, blockHash) {
 /**
  * Compare a document's parties with the attachment `recipient.json`.
  *
- * @param read the bill's proof, as `readProof` returned it
- * @returns `state` for the whole document, and the proved `parties` with their `since`;
- *   `hasPartners` is false on the ledger of a single computer, which has no hashes
+ * @returns `state` for the whole document, and the proved `parties` with their `since`
  */
-export async function checkRecipient(paper, attachment, read) {
+export async function checkRecipient(paper, attachment, blockHash) {
   const attached = attachment ? JSON.parse(textOf(attachment)) : {};
-  const genesis = read.genesis.length ? decode((fields) => fields, read.genesis, "genesis") : null;
-  const hasPartners = genesis?.[VALIDATORS].length > 1;
   let state = "proved";
   const parties = [];
   for (const party of paper.parties.filter(({ role }) => attached[role])) {
-    const since = await compare(party, attached[party.role], read.hash);
+    const since = await compare(party, attached[party.role], blockHash);
     // A replacement has the original's block, and a corrected name is a usual reason for one.
     must(since !== null || paper.old, "other-recipient",
       `the name or IBAN on ${paper.number} is not the one that the ledger has for ${party.member}`);
     if (since === null) state = "changed";
     else parties.push({ ...party, since });
   }
-  if (state === "proved" && parties.length < paper.parties.length) {
-    state = hasPartners && genesis[RULES] >= IDENTITIES_SINCE ? "omitted" : "unproved";
-  }
-  return { state, parties, hasPartners, hasGenesis: Boolean(genesis) };
+  if (state === "proved" && parties.length < paper.parties.length) state = "unproved";
+  return { state, parties };
 }

@@ -37,7 +37,9 @@ export const provedParts = (found) => (found.document ? ofDocument(found) : ofBi
 
 function ofDocument(found) {
   const { document: paper, member, isConfirmed } = found;
-  const recipient = recipientState(paper.recipient, isConfirmed);
+  // A forger must not pass as an older document by leaving the recipient's proof out.
+  const isOmitted = found.needsRecipient && paper.recipient.state === "unproved";
+  const recipient = isOmitted ? "omitted" : paper.recipient.state;
   const total = money(paper.total, paper.currency);
   const kind = paper.cancels ? "cancellation" : paper.purpose;
   const relation = paper.old && say(paper.cancels ? "takes_back" : "replaces", { old: paper.old });
@@ -55,10 +57,11 @@ function ofDocument(found) {
   return [
     verdict(isPartial ? "partly" : isConfirmed ? "proved" : "proved by-code", say(title),
       isOpen && say("partly_text"), isDoubtful && say(`recipient_${recipient}`),
-      !isOpen && say(isConfirmed ? "confirmed_text" : "proved_text"), relation),
+      !isOpen && say(isConfirmed ? "confirmed_text" : "proved_text"), relation,
+      // The check reads the data in the PDF, and a forger can print other figures on its page.
+      say("compare", { total, name: paper.name })),
     element("p", { className: "due" }, say(kind, paper), element("strong", {}, total)),
     element("p", {}, `${paper.name} · ${days(paper.firstDay, paper.lastDay)}`),
-    element("p", { className: "note" }, say("compare", { total, name: paper.name })),
     ...parties.map((text) => element("p", { className: "recipient" }, text)),
     recipient === "unproved" && element("p", { className: "recipient" }, say("recipient_unproved")),
     element("h2", {}, say("who_vouches")),
@@ -72,14 +75,6 @@ function ofDocument(found) {
       element("li", {}, say(`limit_${limit}`))))),
     forExperts(found, [[say("member"), whose]]),
   ];
-}
-
-/** Return the state of the recipient's check; empty where no ledger has a recipient to prove. */
-function recipientState({ state, hasPartners, hasGenesis }, isConfirmed) {
-  if (state !== "unproved") return state;
-  // A forger must not pass as an old document by leaving the genesis out.
-  if (isConfirmed && !hasGenesis) return "omitted";
-  return hasPartners ? state : "";
 }
 
 /** Say who vouches for the readings, as far as the proof shows it. */
