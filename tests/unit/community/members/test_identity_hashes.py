@@ -130,21 +130,15 @@ def test_a_month_with_a_joiner_and_a_leaver_raises_no_notice(tmp_path):
     assert summarize(folder) == before
 
 
-@pytest.mark.parametrize("writer", ["close", "sepa"])
-def test_an_interrupted_change_is_recorded_before_files_are_written(tmp_path, attachments, writer):
+def test_an_interrupted_change_is_recorded_before_documents_are_written(tmp_path, attachments):
     folder = found(tmp_path)
-    if writer == "sepa":
-        close(folder)
-        rename_unrecorded(folder)
-        run("community", "bank", "sepa", folder)
-    else:
-        rename_unrecorded(folder)
-        close(folder)
-        assert all(len(list_proved(*pdf)) == 2 for pdf in attachments)
+    rename_unrecorded(folder)
+    close(folder)
+    assert all(len(list_proved(*pdf)) == 2 for pdf in attachments)
     assert read_changes(folder) == [{"m1": ["name"]}]
 
 
-def test_the_first_day_of_a_vat_status_is_recorded(tmp_path):
+def test_the_first_day_of_a_vat_status_is_recorded_with_the_next_update(tmp_path):
     folder = found(tmp_path)
     close(folder)
     session = open_session(folder, date(2027, 1, 2))
@@ -152,6 +146,7 @@ def test_the_first_day_of_a_vat_status_is_recorded(tmp_path):
     join(session.office, write_table(vat="small_business"))
     undated = Office.open(folder).value(identity_key("m2"), Identity)
     perform(SetFirstDay("vat:m2", date(2027, 1, 1)), session, Request("command", "o"))
+    join(Office.open(folder), write_table(vat="small_business"))
     assert Office.open(folder).value(identity_key("m2"), Identity).vat != undated.vat
     assert read_changes(folder) == [{"m2": ["vat"]}]
 

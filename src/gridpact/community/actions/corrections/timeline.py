@@ -26,11 +26,6 @@ from gridpact.community.facts.timeline import get_timeline
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.governance.price_checks import check_agreed_prices
 from gridpact.community.members.directory import read_people, write_people
-from gridpact.community.members.identity_hashes import (
-    list_unrecorded,
-    prepare_change,
-    record_identities,
-)
 from gridpact.community.members.point_terms import drop_repeats
 from gridpact.community.members.reversals import list_changed_values
 from gridpact.community.members.timeline import list_dates
@@ -93,8 +88,7 @@ class SetFirstDay(Action[DatedValue, None]):
                 replace(p, member=change(p.member, steps)) if p.id == entry.member else p
                 for p in read_people(office.folder)
             ]
-            needs_key = bool(list_unrecorded(office, people))
-            return Plan(DatedValue(people=people), (), digest, entry.member, needs_key)
+            return Plan(DatedValue(people=people), (), digest, entry.member, needs_key=False)
         try:
             settings = self._edit(office, [entry])
         except InputError:
@@ -111,7 +105,7 @@ class SetFirstDay(Action[DatedValue, None]):
         elif preview.update:
             self._save_rows(session, preview.update)
         else:
-            self._save_status(session, preview.people)
+            self._save_status(office, preview.people)
         findings = [question.finding for question in list_timeline_questions(office)]
         findings += check_agreed_prices(office)
         summary = Message("The new value holds from {day}.", day=self.day)
@@ -145,13 +139,8 @@ class SetFirstDay(Action[DatedValue, None]):
         with write_database(office.folder) as db:
             insert_answers(db, answers)
 
-    def _save_status(self, session: Session, people: Sequence[Person]) -> None:
-        office = session.office
-        if list_unrecorded(office, people):
-            prepare_change(office, people, session.key)
+    def _save_status(self, office: Office, people: Sequence[Person]) -> None:
         write_people(office.folder, people)
-        if list_unrecorded(office):
-            record_identities(office, session.key)
         # A status that has always held has no dates, and would be asked about again.
         accept_values(
             office, (e for e in get_timeline(office).undated.values() if e.key == self.key)

@@ -27,10 +27,6 @@ from gridpact.community.findings import Finding, Level, list_findings, make_advi
 from gridpact.community.invoicing.write_offs import REMAINDER_MAX_CENTS
 from gridpact.community.member_types import key_of
 from gridpact.community.members.directory import read_people
-from gridpact.community.members.identity_hashes import (
-    list_unrecorded,
-    record_identities,
-)
 from gridpact.community.office import command_line
 from gridpact.community.payments.approvals import has_limit
 from gridpact.community.payments.bad_debts import describe_late_payment
@@ -343,12 +339,10 @@ class CreateBankFiles(Action[SepaFiles, BankFiles]):
             *check_batches(office, files.batches, today),
         ]
         digest = compute_digest(files.batches)
-        return Plan(files, findings + doubts, digest, needs_key=bool(list_unrecorded(office)))
+        return Plan(files, findings + doubts, digest, needs_key=False)
 
     def apply(self, session: Session, preview: SepaFiles) -> ActionOutcome[BankFiles]:
         """Write the files."""
-        if list_unrecorded(session.office):  # after an upgrade, or an interrupted change
-            record_identities(session.office, session.key)
         is_held = is_copy_required(session.office.folder)
         written, left_out = prepare(session.office, session.now, is_held=is_held)
         summary = Message(
