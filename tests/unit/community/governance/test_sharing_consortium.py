@@ -152,7 +152,7 @@ def test_false_readings_and_corrections_wait_for_the_witness(tmp_path, market):
         path = folder / "documents" / "2026-11" / f"{document.number}.pdf"
         if not document.cancels:
             assert document.readings.confirmed_days == 1
-            assert "validator-2" in run("verify", path, "--root", document.check_code)
+            assert "validator-2" in run("verify", path, "--validators", consortium.third)
 
     compare_readings(folder, report(folder, NEXT_DAY))
     correction = report(folder, sun=1.0)
