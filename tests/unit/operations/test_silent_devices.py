@@ -9,7 +9,7 @@ from tests.support.trading_community import day, day_file, run
 from tests.support.two_seats import STANDBY, found_stepped_consortium, sign_as
 
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, Office
-from gridpact.community.views.energy import coverage
+from gridpact.community.views.energy.public_days import read_public_day
 from gridpact.core.model import Phase, Quality, Verdict
 from gridpact.core.text.times import zone_of
 from gridpact.ledger.days.overrides import OverrideDevices
@@ -66,7 +66,7 @@ def read_imports(folder):
 def count_learned_slots(folder):
     """Return the number of the first day's slots from which default quotes learn."""
     with read_ledger(folder / LEDGER) as view:
-        return len(coverage._read_sums(view.store, str(day(1)), zone_of("Europe/Vienna")))
+        return len(read_public_day(view.store, str(day(1)), zone_of("Europe/Vienna"))[0])
 
 
 def import_file(folder):

@@ -114,6 +114,5 @@ def test_a_neighbours_withheld_readings_change_nothing_that_the_owner_gets(stree
             state = _build_state(folder, view, "m1")
         assert state.planned_net_wh
         assert home["spare_power"]
-        sums = {key: value for key, value in state.entries.items() if key.startswith("day/")}
-        results.append((home, state.planned_net_wh, state.coverage, sums))
+        results.append((home, state.planned_net_wh, state.coverage))
     assert results[0] == results[1]

@@ -6,6 +6,7 @@ import lxml.html
 import pytest
 from msgspec.structs import replace
 from tests.support import community_folder
+from tests.support.node_runs import at
 from tests.support.sharing_consortium import found_sharing
 from tests.support.trading_community import day, day_file, found, run
 from tests.unit.apps.web.member.member_client import browse, switch_member
@@ -13,7 +14,8 @@ from tests.unit.apps.web.member.test_schedule import create_token
 from tests.unit.community.trading.test_own_price_orders import sign_prices
 
 from gridpact.apps.web.api.member import _build_account, _build_state
-from gridpact.community.office import LEDGER, SETTINGS
+from gridpact.community.office import LEDGER, MARKET, SETTINGS
+from gridpact.ledger.days.types import day_key
 from gridpact.ledger.rules.own_prices import OwnPrices
 from gridpact.operations.view import read_ledger
 
@@ -79,7 +81,7 @@ def test_the_figures_of_a_market_differ_only_by_vat(tmp_path):
             assert state == _build_state(partner, copy, member)
 
 
-def test_a_partner_claims_no_saving_and_no_price_for_shared_days(tmp_path):
+def test_a_partner_claims_no_saving_and_no_price_for_shared_days(tmp_path, monkeypatch):
     office = found_sharing(tmp_path, witness="").open()
     community_folder.take(office, *(community_folder.day_file(tmp_path, day(n)) for n in (1, 2, 3)))
     _, results = read_servers(office.folder, ["m1"])
@@ -89,3 +91,9 @@ def test_a_partner_claims_no_saving_and_no_price_for_shared_days(tmp_path):
     assert (theirs["prices"], theirs["forecast"], theirs["price"]) == ([], [], None)
     assert read_figures(their_page) == read_figures(our_page)[1:]
     assert not their_page.get_element_by_id("mean-price").text_content().strip()
+    # The exact sums of a day would show Ada the readings of her only neighbour.
+    monkeypatch.setattr("gridpact.apps.web.api.member.read_market_time_s", lambda _: at(3))
+    with read_ledger(office.folder / LEDGER) as view:
+        key = day_key(MARKET, str(day(3)))
+        assert view.value(key) is not None
+        assert key not in _build_state(office.folder, view, "m1").entries
