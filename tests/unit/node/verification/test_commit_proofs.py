@@ -206,7 +206,9 @@ def test_another_chain_engine_or_file_proves_nothing(folder: Path, trusted: Trus
             check_decision(rubbish, trusted)
 
 
-def test_an_unreadable_pdf_with_validators_is_a_usage_error_and_no_invalid_proof(tmp_path, monkeypatch) -> None:
+def test_an_unreadable_pdf_with_validators_is_a_usage_error_and_no_invalid_proof(
+    tmp_path, monkeypatch
+) -> None:
     monkeypatch.setattr("gridpact.node.replica.trusted_by", lambda _: None)
     invoice = tmp_path / "2026-0001.pdf"
     invoice.write_bytes(b"%PDF-1.7")

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING
 
 import typer
 
-from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.output import EXIT_BAD_INPUT, print_json
 from gridpact.apps.cli.proofs.entry_text import verify_entry
 from gridpact.community.billing.commit_attachment import COMMIT
 from gridpact.community.billing.recipients import RECIPIENT
@@ -89,15 +90,19 @@ def print_verified_invoice(
     lacks_recipient = needs_recipient and recipient.status == "unproved"
     if validators and lacks_recipient:
         raise UnconfirmedError(recipient.texts[0])
-    if as_json:
-        print_json(facts)
-        return
     is_partial = lacks_recipient or recipient.status == "changed"
     is_partial |= validators is not None and not comparison.is_complete
     texts = [f"proof {'incomplete' if is_partial else 'ok'}: {heading}", *trust, *comparison.texts]
     if has_partners or recipient.status != "unproved":
         texts += recipient.texts
-    typer.echo("\n".join(texts))
+    # A forger can call any document a replacement. Calls with a code keep their released result.
+    is_unconfirmed = is_partial and validators is not None
+    if as_json:
+        print_json(facts | {"ok": False, "reason": "\n".join(texts)} if is_unconfirmed else facts)
+    else:
+        typer.echo("\n".join(texts))
+    if is_unconfirmed:
+        sys.exit(EXIT_BAD_INPUT)
 
 
 def _complete_code(code: str, block_hash: bytes) -> bytes:

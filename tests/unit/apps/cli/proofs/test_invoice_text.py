@@ -56,10 +56,13 @@ def test_another_recipient_is_rejected_and_a_missing_proof_confirms_nothing(invo
     end = b"</ram:ApplicableHeaderTradeSettlement>"
     account = b"<A><IBANID>DE02120300000000202051</IBANID></A>"
     account = account.replace(b"A>", b"PayerPartyDebtorFinancialAccount>")
+    earlier = b"<A><IssuerAssignedID>2026-0009</IssuerAssignedID></A>"
+    earlier = earlier.replace(b"A>", b"InvoiceReferencedDocument>")
     neighbours = read_attachments(max(honest.parent.glob("*.pdf")))[RECIPIENT]
     for changed, code in (
         (files, 0),
         (renamed, 1),
+        (renamed | {XML: renamed[XML].replace(end, earlier + end)}, 2),
         (files | {XML: files[XML].replace(end, account + end)}, 1),
         (files | {RECIPIENT: neighbours.replace(b'"seller"', b'"buyer"')}, 1),
         (files | {RECIPIENT: b"[1"}, 1),
