@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import asdict, replace
 
+from gridpact.core.errors import InvariantError
 from gridpact.ledger.app import genesis5
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.governance.oversight import is_chronological
@@ -27,8 +28,10 @@ class Genesis(genesis5.Genesis, frozen=True):
 
 def write(genesis: now.Genesis) -> Genesis:
     """Convert an in-memory genesis to its file form."""
-    fields = asdict(genesis5.write(genesis)) | {"policy": genesis.policy}
-    return Genesis(**fields)
+    policy = get_carried_policy(genesis)
+    if policy is None:
+        raise InvariantError("a genesis of version 6 needs a policy")
+    return Genesis(**asdict(genesis5.write(genesis)), policy=policy)
 
 
 def remove_policy(genesis: now.Genesis) -> now.Genesis:
