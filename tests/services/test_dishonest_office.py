@@ -1,6 +1,7 @@
 """An office tries the security page's list of what its key can do, on validators with a witness.
 
-It does so in all three modes: trading, sharing and contracts.
+It does so in all three modes: trading, sharing and contracts. In `test_forged_invoices.py`, it
+prints invoices from other ledgers and exchanges two members.
 
 An auction has no contracts, damages or standing, and a carbon cycle lasts a month. The office tries
 them here and is rejected. These tests under `tests/unit/ledger` try the bounds that need another

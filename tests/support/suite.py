@@ -82,6 +82,7 @@ LONG = (
     "tests/services/test_trading_week.py",
     "tests/services/test_failing_meters.py",
     "tests/services/test_contract_story.py",
+    "tests/services/test_forged_invoices.py",
     "tests/services/test_engines.py",
     "tests/services/test_tutorials.py",
     "tests/services/test_walkthrough.py",
