@@ -31,7 +31,10 @@ def list_battery_days(
         else:
             # A few neighbours need what they once bought that day, or about as much as this home.
             needed_wh = sum(max(0, -wh) for wh in surpluses_wh) // len(surpluses_wh)
-            usual_wh = max(needed_wh, *(own.sold_wh for own in day.own))
+            # An evening's sum is withheld once batteries cover their homes, but the others still
+            # import. The day's lowest public sum is the nearest to a withheld one.
+            lowest_wh = min((slot.import_wh for slot in day.public if slot.import_wh), default=0)
+            usual_wh = max(needed_wh, lowest_wh, *(own.sold_wh for own in day.own))
             yield [
                 _estimate_neighbours(own, public.get(own.start_s), surplus_wh, usual_wh)
                 for own, surplus_wh in zip(day.own, surpluses_wh, strict=True)
@@ -55,7 +58,8 @@ def _estimate_neighbours(
     if is_supply_withheld and own.import_wh:
         supply_wh = max(supply_wh, demand_wh * own.bought_wh // own.import_wh)
     elif is_supply_withheld and surplus_wh > 0 and not own.export_wh:
-        supply_wh = demand_wh  # The sun shines, so a few other plants may have met all demand.
+        # The sun shines, so the few other plants may export about as much as this one stores.
+        supply_wh = min(demand_wh, surplus_wh)
     if own.sold_wh < own.export_wh:
         # This also leaves out the demand that a key with fixed shares does not serve.
         demand_wh = supply_wh * own.sold_wh // own.export_wh
