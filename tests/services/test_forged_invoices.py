@@ -231,7 +231,8 @@ def test_a_partner_confirms_only_honest_invoices(tmp_path, request, engine, next
             from_old_copy = invoice(old_copy, last_day)
 
     with closing(Processes(tmp_path)) as processes:
-        with nullcontext() if engine == COMETBFT else clock_at(first + 4 * DAY):
+        # The next month is over, but not invoiced, when the community moves.
+        with nullcontext() if engine == COMETBFT else clock_at(months[0] + DAY):
             network = Network(tmp_path, processes, engine)
         backup = network.back_up(tmp_path / "backup")
         with write_alone(backup, engine):
@@ -239,8 +240,7 @@ def test_a_partner_confirms_only_honest_invoices(tmp_path, request, engine, next
 
         def check_others():
             assert network.check(before_move) == too_old
-            # The partner cannot tell a forged month from a true one if both precede its ledger.
-            assert network.check(next_month) == (too_old if engine == COMETBFT else ended)
+            assert network.check(next_month) == ended
             assert network.check(look_alike) == {("other-ledger", REJECTED)}
             assert network.check(from_old_copy) == ended
             assert network.check(from_backup) == {("other-block", REJECTED)}

@@ -22,13 +22,16 @@ from gridpact.ledger.policy.carried import CarriedPolicy, get_carried_policy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from datetime import date
 
     from gridpact.community.settings import Settings
     from gridpact.ledger.rules.genesis import Genesis
     from gridpact.ledger.rules.terms import MarketTerms
 
 
-def add_policy(genesis: Genesis, settings: Settings, later_terms: list[MarketTerms]) -> Genesis:
+def add_policy(
+    genesis: Genesis, settings: Settings, later_terms: list[MarketTerms], first_unbilled_day: date
+) -> Genesis:
     """Return a successor's genesis with the prices, fees and VAT status of its settings.
 
     Raises:
@@ -38,7 +41,7 @@ def add_policy(genesis: Genesis, settings: Settings, later_terms: list[MarketTer
     if not settings.has_contracts and (not settings.is_trading or settings.sharing_until):
         prices = build_price_table(settings.prices, settings.time_of_day)
     fees, vat = build_fee_table(settings), build_vat_table(settings)
-    policy = CarriedPolicy(prices, fees, vat, later_terms)
+    policy = CarriedPolicy(prices, fees, vat, later_terms, first_unbilled_day.isoformat())
     genesis = replace(genesis, version=genesis6.VERSION, policy=policy)
     return genesis_from_json(genesis_to_json(genesis), "move")
 
@@ -54,6 +57,7 @@ def describe_policy(genesis: Genesis) -> Iterator[str]:
     lines += describe_fees(policy.fees, genesis.currency) or [Message("No fees are charged")]
     lines.append(OversightSummary("", may_confirm=False, vat=policy.vat).describe_vat())
     yield from (f"  {make_printable(str(line))}" for line in lines)
+    yield "single members can have other prices, which the office sets and which are not listed"
 
 
 def encode_policy(genesis: Genesis) -> dict[str, object] | None:

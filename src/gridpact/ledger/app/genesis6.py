@@ -13,6 +13,7 @@ from gridpact.ledger.governance.prices import list_price_problems
 from gridpact.ledger.policy.carried import CarriedPolicy, get_carried_policy
 from gridpact.ledger.policy.prices import SETTLED_PRICES_SINCE
 from gridpact.ledger.rules import genesis as now
+from gridpact.ledger.rules.terms import is_date
 from gridpact.ledger.rules.terms_changes import list_terms_problems
 
 VERSION = 6
@@ -50,6 +51,8 @@ def list_problems(genesis: now.Genesis) -> list[str]:
         problems += list_price_problems(policy.prices)
     if not is_chronological(policy.vat):
         problems.append("the VAT statuses need dates in ascending order")
+    if not is_date(policy.first_unbilled_day):
+        problems.append("first_unbilled_day must be a date, such as 2026-12-01")
     market, earlier = genesis.markets[0], genesis.terms[0]
     for terms in policy.later_terms:
         problems += list_terms_problems(terms, market, MECHANISMS[market.mechanism])

@@ -5,7 +5,7 @@ The partners cannot read the carried entries before they join, so these are in t
 
 from __future__ import annotations
 
-from gridpact.core.codec import Wire
+from gridpact.core.codec import Name, Wire
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.policy.office import POLICY, FeeTable, OfficePolicy
 from gridpact.ledger.policy.oversight import AGREED_VAT, VatTable
@@ -24,6 +24,8 @@ class CarriedPolicy(Wire, frozen=True):
     vat: VatTable
     later_terms: list[MarketTerms]
     """The terms of a continued market that follow its first ones, in chronological order."""
+    first_unbilled_day: Name
+    """The day after the last period that the old ledger has invoiced, such as `2026-12-01`."""
 
 
 def get_carried_policy(genesis: Genesis) -> CarriedPolicy | None:

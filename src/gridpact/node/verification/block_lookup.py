@@ -26,6 +26,7 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.policy.carried import get_carried_policy
 from gridpact.ledger.policy.moves import PAUSE
 from gridpact.ledger.rules.identities import IDENTITIES_SINCE, IDENTITY, Identity
 from gridpact.ledger.rules.kinds import Kind
@@ -182,8 +183,11 @@ def _judge_unknown_ledger(oldest: LedgerStore, claim: BlockClaim) -> Finding:
     succession = oldest.genesis.succession
     if succession is None:
         return Finding.OTHER_LEDGER
+    # A community may move in January and invoice December afterwards, so times do not suffice.
+    policy = get_carried_policy(oldest.genesis)
+    is_unbilled = policy is not None and claim.last_day.isoformat() >= policy.first_unbilled_day
     # A genesis names only its direct predecessor, so any id may be that of a still older ledger.
-    if not _is_after_first_block(oldest, claim):
+    if not (is_unbilled or _is_after_first_block(oldest, claim)):
         return Finding.BEFORE
     return Finding.ENDED_LEDGER if succession.chain == claim.ledger else Finding.OTHER_LEDGER
 

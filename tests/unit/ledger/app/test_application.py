@@ -50,6 +50,9 @@ from gridpact.ledger.kernel.blocks import (
     validators_id,
 )
 from gridpact.ledger.kernel.statemap import verify_map_proof
+from gridpact.ledger.policy.carried import CarriedPolicy
+from gridpact.ledger.policy.office import FeeTable
+from gridpact.ledger.policy.oversight import VatRate, VatTable
 from gridpact.ledger.rules.genesis import Rehearsal, Succession
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, party_key, slot_key, tariff_key
@@ -129,8 +132,14 @@ def test_every_genesis_field_affects_the_chain_id() -> None:
     names.add(genesis_hash(msgspec.structs.replace(with_terms(genesis), seats=[seat_of("val-1")])))
     succession = Succession(bytes(32), bytes(32), 1)
     names.add(genesis_hash(msgspec.structs.replace(with_terms(genesis), succession=succession)))
+    for day in ("2026-11-01", "2026-12-01"):
+        policy = CarriedPolicy(
+            None, FeeTable([]), VatTable([VatRate("", "standard", 200)]), [], day
+        )
+        moved = msgspec.structs.replace(with_terms(genesis), version=6, policy=policy)
+        names.add(genesis_hash(moved))
     named = set(genesis.__struct_fields__) - {"released"}  # a released file is hashed as it is
-    assert len(names) == 2 + len(named)
+    assert len(names) == 3 + len(named)
 
 
 # Mempool admission

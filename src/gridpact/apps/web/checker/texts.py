@@ -282,7 +282,8 @@ TEXTS = {
     "too-old.title": Message("This cannot be confirmed here"),
     "too-old.text": Message(
         "The document claims to be from before this partner kept the records, so it may be true "
-        "or forged. Try a partner that has taken part for longer."
+        "or forged. Ask the partner since when it has taken part. For an older document, only "
+        "an earlier partner or the check code is left."
     ),
     "no-answer.title": Message("The partner's server did not answer"),
     "no-answer.text": Message("Nothing is confirmed. Load this page again later."),

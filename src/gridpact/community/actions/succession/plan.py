@@ -26,6 +26,7 @@ from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.governance.carried_policy import add_policy
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import command_line
+from gridpact.community.readings.day_prices import first_unbilled_day
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
@@ -93,7 +94,8 @@ def plan_move(
     genesis = replace(genesis, succession=Succession(office.genesis_hash, roots.root, sharing_key))
     if len(genesis.validators) > 1:
         later_terms = office.terms.terms[1:] if destination.keeps_market else []
-        genesis = add_policy(genesis, parse_settings(settings, office.folder), later_terms)
+        parsed = parse_settings(settings, office.folder)
+        genesis = add_policy(genesis, parsed, later_terms, first_unbilled_day(office))
     check_members(office, genesis, settings, live.keys() - keys)
     return Plan(genesis, settings, roots)
 
