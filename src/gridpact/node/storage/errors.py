@@ -11,8 +11,11 @@ from pathlib import Path
 from gridpact.core.errors import StoreError
 
 
-def _readable(folder: Path) -> bool:
-    return all(os.access(path, os.R_OK) for path in (folder, *folder.iterdir()))
+def _lacks_permission(folder: Path) -> bool:
+    try:
+        return not all(os.access(path, os.R_OK) for path in (folder, *folder.iterdir()))
+    except OSError as error:  # A move may be replacing the folder just now.
+        return isinstance(error, PermissionError)
 
 
 @contextlib.contextmanager
@@ -31,7 +34,7 @@ def store_errors(folder: Path) -> Iterator[None]:
             remedy = "make the folder writable; nothing was changed"
         elif "no such" in text:
             remedy = "the database is damaged; restore a copy"
-        elif "unable to open" in text and not _readable(folder):
+        elif "unable to open" in text and _lacks_permission(folder):
             remedy = "it belongs to another user: run this as its owner, or give it read permission"
         elif "locked" in text:
             remedy = "another program holds the database; close it"
