@@ -25,11 +25,11 @@ from gridpact.apps.meter.store import MeterStore
 from gridpact.community.office import LEDGER, MARKET
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.codec import decode
-from gridpact.core.model import Bill, Phase, SlotState, Verdict
+from gridpact.core.model import Bill, CreditNote, Phase, SlotState, Verdict
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import Envelope
-from gridpact.ledger.rules.keys import bill_key, slot_key
+from gridpact.ledger.rules.keys import bill_key, credit_key, slot_key
 from gridpact.ledger.rules.timetable import Lapse, lapse_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.runtime.ports import free_ports
@@ -92,7 +92,7 @@ def list_estimated(folder, slots):
     }
 
 
-def check_readings(folder, member, home, days, estimated):
+def check_readings(folder, member, home, days):
     """Check that the ledger has every acknowledged reading, and that they add up to the bills."""
     acknowledged = list_acknowledged(home)
     stored = {
@@ -100,11 +100,17 @@ def check_readings(folder, member, home, days, estimated):
         for body, reading in list_accepted(folder, Kind.READING, f"{member}-meter1")
     }
     assert acknowledged.items() <= stored.items()
-    measured = [day for day in days if all((member, s) not in estimated for s in list_slots(day))]
+    # A slot is estimated while its device is cut off, but the late reading must be billed.
+    measured = [day for day in days if acknowledged.keys() >= set(list_slots(day))]
     assert len(measured) > len(days) / 2
     for day in measured:
-        bill = read_value(folder, bill_key(member, str(day)), Bill)
-        billed = (bill.bought_wh + bill.grid_import_wh, bill.sold_wh + bill.grid_export_wh)
+        bills = [read_value(folder, bill_key(member, str(day)), Bill)]
+        if note := read_value(folder, credit_key(member, str(day)), CreditNote):
+            bills.append(note.change)
+        billed = (
+            sum(bill.bought_wh + bill.grid_import_wh for bill in bills),
+            sum(bill.sold_wh + bill.grid_export_wh for bill in bills),
+        )
         readings = [acknowledged[start_s] for start_s in list_slots(day)]
         assert billed == tuple(map(sum, zip(*readings, strict=True)))
 
@@ -244,7 +250,7 @@ def test_members_trade_through_kills_and_get_invoices(tmp_path, processes, reque
     assert figures["with trades"] > len(slots) / 2
     for member, home in homes.items():
         last_day = last_day_of_ben if member == "m3" else LAST_DAY
-        check_readings(office, member, home, days_between(first_day, last_day), estimated)
+        check_readings(office, member, home, days_between(first_day, last_day))
 
     change_s = list_slots(last_day_of_ben)[-1] + HOUR_S
     assert max(list_order_slots(witness, "m3")) < change_s <= min(list_order_slots(witness, "m4"))
