@@ -99,7 +99,7 @@ class SimulatedTime:
 
 
 @pytest.fixture
-def time(monkeypatch):
+def timer(monkeypatch):
     return SimulatedTime(monkeypatch)
 
 
@@ -110,15 +110,15 @@ def store(tmp_path):
 
 
 @pytest.fixture
-def market(time, monkeypatch):
+def market(timer, monkeypatch):
     """A market for readings, whose clock is the simulated one."""
     with market_server.serving(slots=12, delivered=12) as server:
         describe = server.market
-        monkeypatch.setattr(server, "market", lambda: describe() | {"now_s": SLOT + time.now_s})
+        monkeypatch.setattr(server, "market", lambda: describe() | {"now_s": SLOT + timer.now_s})
         yield server
 
 
-def upload(time, market, store, folder, slots):
+def upload(timer, market, store, folder, slots):
     """Read a meter every minute, and upload its slots; return the program's clock."""
     market.device_toml(folder)
     (folder / "meter.toml").write_text('device = "device.toml"\n[source]\ntopic = "t"')
@@ -129,25 +129,25 @@ def upload(time, market, store, folder, slots):
     async def read_until_slot_ends():
         while not task.slot_ended.is_set():
             minute = next(minutes)
-            await time.sleep(60 * minute - time.now_s)
+            await timer.sleep(60 * minute - timer.now_s)
             program_clock.read()
             if store.take(1000 * (SLOT + 60 * minute), {IMPORT: 10**6 + 10_000 * minute}):
                 task.slot_ended.set()
 
     task.slot_ended.wait = read_until_slot_ends
-    asyncio.run(time.run(task.run(), slots * 900 + 400))
+    asyncio.run(timer.run(task.run(), slots * 900 + 400))
     return program_clock
 
 
-def test_a_reading_takes_one_request(time, market, store, tmp_path):
-    upload(time, market, store, tmp_path, slots=12)
+def test_a_reading_takes_one_request(timer, market, store, tmp_path):
+    upload(timer, market, store, tmp_path, slots=12)
     assert len(market.readings()) == 12
     # The time and the prices are fetched once in these eight slots.
-    assert time.count(since_s=4.5 * 900) == {SUBMIT: 8, MARKET: 1, VALUES: 2}
+    assert timer.count(since_s=4.5 * 900) == {SUBMIT: 8, MARKET: 1, VALUES: 2}
 
 
 @pytest.mark.parametrize("change", ["outage", "lost response", "used nonce", "other ledger"])
-def test_no_reading_is_missed_after_a_change(time, market, store, tmp_path, change):
+def test_no_reading_is_missed_after_a_change(timer, market, store, tmp_path, change):
     def use_nonce():
         device = market_server.DEVICE
         market.bench.wallet.resume(device, 2)
@@ -160,25 +160,25 @@ def test_no_reading_is_missed_after_a_change(time, market, store, tmp_path, chan
         market.bench.walk(Phase.DELIVERED, slots=12)
 
     if change == "outage":
-        time.plan_outage(2000, 3700)
+        timer.plan_outage(2000, 3700)
     else:
-        time.events[2000] = {
+        timer.events[2000] = {
             "lost response": lambda: setattr(market, "lose", 1),
             "used nonce": use_nonce,
             "other ledger": replace_ledger,
         }[change]
-    upload(time, market, store, tmp_path, slots=4)
+    upload(timer, market, store, tmp_path, slots=4)
     assert (store.count_waiting(), store.get_problems()) == (0, [])
     assert [market.readings()[slot][2] for slot in (2, 3)] == [150, 150]
 
 
-def test_a_clock_that_jumps_is_corrected_with_the_next_reading(time, market, store, tmp_path):
-    time.events[1000] = lambda: setattr(time, "clock_error_s", -600)
-    program_clock = upload(time, market, store, tmp_path, slots=2)
-    assert program_clock.now_ms() / 1000 == pytest.approx(SLOT + time.now_s, abs=1)
+def test_a_clock_that_jumps_is_corrected_with_the_next_reading(timer, market, store, tmp_path):
+    timer.events[1000] = lambda: setattr(timer, "clock_error_s", -600)
+    program_clock = upload(timer, market, store, tmp_path, slots=2)
+    assert program_clock.now_ms() / 1000 == pytest.approx(SLOT + timer.now_s, abs=1)
 
 
-def run_feed(time, store, until_s, cleared_s=None):
+def run_feed(timer, store, until_s, cleared_s=None):
     """Run a feed in a market with schedules; return the times of its requests and publications.
 
     Args:
@@ -187,46 +187,50 @@ def run_feed(time, store, until_s, cleared_s=None):
     fetches, publications = [], []
 
     async def fetch(_server, path, _kind):
-        if time.is_server_away:
+        if timer.is_server_away:
             raise ServerError("away")
-        fetches.append((time.now_s, path.partition("percent=")[2]))
-        return Outlook(datetime.fromtimestamp(SLOT + int(time.now_s), UTC), "EUR", [], [], [], None)
+        fetches.append((timer.now_s, path.partition("percent=")[2]))
+        return Outlook(
+            datetime.fromtimestamp(SLOT + int(timer.now_s), UTC), "EUR", [], [], [], None
+        )
 
     async def read_schedule(*_):
-        cleared = 1 if cleared_s and time.now_s < cleared_s else 96
+        cleared = 1 if cleared_s and timer.now_s < cleared_s else 96
         day = TradingDay("day", SLOT, SLOT + 86_400, 96, [cleared] * 8, [0] * 8)
         return [Schedule(0, "day", [day])]
 
     signer = SimpleNamespace(fetch=fetch, market=Market("", "m", "", "EUR", 900, SLOT, start_s=0))
     feed = outlook_feed.OutlookFeed(Health(store, print))
     feed.on_change = lambda: publications.append(feed.outlook.time.timestamp() - SLOT)
-    time.feed = feed
-    asyncio.run(time.run(feed.run(SimpleNamespace(values=read_schedule), signer, "m7"), until_s))
+    timer.feed = feed
+    asyncio.run(timer.run(feed.run(SimpleNamespace(values=read_schedule), signer, "m7"), until_s))
     return fetches, publications
 
 
-def test_the_outlook_is_fetched_before_each_slot_and_published_every_minute(time, store):
-    fetches, publications = run_feed(time, store, 3600)
+def test_the_outlook_is_fetched_before_each_slot_and_published_every_minute(timer, store):
+    fetches, publications = run_feed(timer, store, 3600)
     assert [round(at_s) for at_s, _ in fetches] == [0, 690, 1590, 2490, 3390]
     assert {int(at_s // 60) for at_s in publications} >= set(range(59))
 
 
-def test_a_late_clearing_is_fetched_within_a_minute(time, store):
-    fetches, _ = run_feed(time, store, 1500, cleared_s=800)
+def test_a_late_clearing_is_fetched_within_a_minute(timer, store):
+    fetches, _ = run_feed(timer, store, 1500, cleared_s=800)
     assert [round(at_s) for at_s, _ in fetches] == [0, 690, 810]
 
 
-def test_an_outlook_is_not_published_as_current_once_a_request_has_failed(time, store):
-    time.plan_outage(100, 2000)
-    _, publications = run_feed(time, store, 2100)
+def test_an_outlook_is_not_published_as_current_once_a_request_has_failed(timer, store):
+    timer.plan_outage(100, 2000)
+    _, publications = run_feed(timer, store, 2100)
     assert not [at_s for at_s in publications if 690 < at_s < 2000]
     assert any(2000 <= at_s <= 2060 for at_s in publications)
 
 
-def test_frequent_states_of_charge_travel_with_the_outlook(time, store):
+def test_frequent_states_of_charge_travel_with_the_outlook(timer, store):
     for minute in range(45):
-        time.events[60 * minute + 1] = lambda minute=minute: time.feed.record_charge(b"%d" % minute)
-    fetches, _ = run_feed(time, store, 2700)
+        timer.events[60 * minute + 1] = lambda minute=minute: timer.feed.record_charge(
+            b"%d" % minute
+        )
+    fetches, _ = run_feed(timer, store, 2700)
     assert [percent for _, percent in fetches] == ["", "0.0", "11.0", "26.0", "41.0"]
 
 
@@ -250,7 +254,7 @@ def community(tmp_path):
         yield SimpleNamespace(address=server.address, key=key, ben=ben, restart_node=restart_node)
 
 
-def trade(time, community, store, until_s):
+def trade(timer, community, store, until_s):
     async def run_trader():
         async with Server(community.address) as server:
             market = replace(await server.market(), speed=1)
@@ -258,32 +262,32 @@ def trade(time, community, store, until_s):
             trader = trading.Trader(signer, StandingLimits(""), store, Health(store, print), print)
             await trader.run(server)
 
-    asyncio.run(time.run(run_trader(), until_s))
+    asyncio.run(timer.run(run_trader(), until_s))
 
 
-def test_an_agent_fetches_its_state_only_after_a_change(time, community, store):
+def test_an_agent_fetches_its_state_only_after_a_change(timer, community, store):
     ben = community.ben
-    time.events = {
+    timer.events = {
         400: lambda: ben.replace_instructions({"buy_below": 15}),
         1000: lambda: ben.replace_supplier_prices({"supplier_retail": 30}),
         1600: lambda: community.restart_node(at(1, 23)),
     }
-    time.plan_outage(2200, 2600)
-    trade(time, community, store, 3000)
+    timer.plan_outage(2200, 2600)
+    trade(timer, community, store, 3000)
     prices = {order.start_s: order.price_micro_per_kwh for order in ben.fetch_account().orders}
     assert all(prices[at(2, hour)] <= 150_000 for hour in range(24))
-    rounds = [at_s for at_s in time.list_times(STATE_PATH) if at_s > 10]
+    rounds = [at_s for at_s in timer.list_times(STATE_PATH) if at_s > 10]
     changes = (400, 1000, 1600, 2600)
     assert len(rounds) == len(changes)
     assert all(0 <= at_s - since_s <= 300 for since_s, at_s in zip(changes, rounds, strict=True))
     assert (
-        len([at_s for at_s in time.list_times(VALUES) if at_s < 1800]) <= 6 + 3
+        len([at_s for at_s in timer.list_times(VALUES) if at_s < 1800]) <= 6 + 3
     )  # one more per round
     assert store.get_problems() == []
 
 
 def test_an_agent_that_watches_its_own_entries_sees_those_that_it_has_sent(
-    time, community, store, monkeypatch
+    timer, community, store, monkeypatch
 ):
     """A bilateral agent learns only from its stored acceptances that it must await their result."""
     watched = []
@@ -293,5 +297,5 @@ def test_an_agent_that_watches_its_own_entries_sees_those_that_it_has_sent(
 
     agent = SimpleNamespace(polls=True, watch=watch)
     monkeypatch.setattr(trading, "load_agent", lambda _: agent)
-    trade(time, community, store, 200)
+    trade(timer, community, store, 200)
     assert watched[-1] == len(community.ben.fetch_account().orders) > 0
