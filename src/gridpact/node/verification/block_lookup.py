@@ -31,7 +31,6 @@ from gridpact.ledger.policy.moves import PAUSE
 from gridpact.ledger.rules.identities import IDENTITIES_SINCE, IDENTITY, Identity
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.succession.types import HANDOVER
-from gridpact.node.membership.layout import LEDGER
 from gridpact.node.storage.predecessors import list_predecessors
 from gridpact.node.storage.store import LedgerStore
 
@@ -88,14 +87,14 @@ class Finding(StrEnum):
         return self not in {Finding.CONFIRMED, Finding.BEHIND, Finding.BEFORE}
 
 
-def look_up_block(home: Path, claim: BlockClaim) -> Finding:
-    """Compare a block with a validator's ledgers, by reading a bounded number of rows.
+def look_up_block(ledger: Path, claim: BlockClaim) -> Finding:
+    """Compare a block with a ledger and its predecessors, by reading a bounded number of rows.
 
     Raises:
         InputError: the folder holds no ledger.
         StoreError: a ledger cannot be read.
     """
-    with closing(LedgerStore.open(home / LEDGER, writable=False)) as store, store.one_moment():
+    with closing(LedgerStore.open(ledger, writable=False)) as store, store.one_moment():
         if genesis_hash(store.genesis) == claim.ledger:
             return _look_up_stored(store, claim, has_ended=False)
         # The validators may have moved on while this one was down.

@@ -19,6 +19,7 @@ from gridpact.apps.web.framework.site import Part
 from gridpact.community.governance.seats import find_own_seat
 from gridpact.core.text.translation import Message
 from gridpact.ledger.policy.office import list_office_validators
+from gridpact.node.membership.layout import LEDGER
 from gridpact.node.verification.block_lookup import (
     BlockClaim,
     Finding,
@@ -79,7 +80,7 @@ def look_up(
     claim = BlockClaim(
         bytes.fromhex(ledger), height, bytes.fromhex(block_hash), time_s, last_day, period
     )
-    finding = look_up_block(folder.path, claim)
+    finding = look_up_block(folder.path / LEDGER, claim)
     with folder.read_ledger() as view:
         is_needed = finding is Finding.CONFIRMED and needs_recipient(view.store, claim)
     return {"finding": finding.value, "needs_recipient": is_needed}

@@ -62,7 +62,7 @@ def confirm_block(
     is_same_chain = record.genesis == genesis_hash(genesis)
     if has_ledger:
         block = record.genesis, record.height, record_hash(record), record.time_s
-        finding = look_up_block(home, BlockClaim(*block, last_day, period))
+        finding = look_up_block(folder, BlockClaim(*block, last_day, period))
         if finding is Finding.CONFIRMED:
             return Confirmation("ledger", genesis)
         if finding.is_contradiction:

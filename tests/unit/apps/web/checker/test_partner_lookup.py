@@ -45,8 +45,8 @@ def test_only_the_partners_own_block_is_confirmed(invoiced):
         (beyond._replace(time_s=1), Finding.OTHER_BLOCK),
         (beyond._replace(time_s=FAR_S), Finding.BEHIND),
     ):
-        assert look_up_block(consortium.third, claim) is finding, claim
-    assert look_up_block(lagging.third, honest) is Finding.BEHIND
+        assert look_up_block(consortium.third / LEDGER, claim) is finding, claim
+    assert look_up_block(lagging.third / LEDGER, honest) is Finding.BEHIND
 
 
 def test_a_genuine_block_with_incomplete_bills_is_rejected(invoiced):
@@ -54,7 +54,7 @@ def test_a_genuine_block_with_incomplete_bills_is_rejected(invoiced):
     with read_ledger(consortium.office / LEDGER) as view:
         early = claim_block(view.store.record(1))
     assert early.height < honest.height
-    assert look_up_block(consortium.third, early) is Finding.EARLY_BLOCK
+    assert look_up_block(consortium.third / LEDGER, early) is Finding.EARLY_BLOCK
 
 
 def test_a_recipients_proof_is_needed_once_the_ledger_has_hashes(invoiced):
@@ -73,15 +73,15 @@ def test_invoices_from_before_a_move_need_the_old_ledger(tmp_path):
     honest = read_claim(min((home / "documents" / PERIOD).glob("*.pdf")))
     run("community", "move", home, "--market", "auction")
     later = honest._replace(last_day=FAR_DAY, period="9000-01")
-    assert look_up_block(home, honest) is Finding.CONFIRMED
-    assert look_up_block(home, honest._replace(height=10**6)) is Finding.ENDED_LEDGER
-    assert look_up_block(home, later) is Finding.ENDED_LEDGER
-    assert look_up_block(home, honest._replace(ledger=OTHER)) is Finding.OTHER_LEDGER
+    assert look_up_block(home / LEDGER, honest) is Finding.CONFIRMED
+    assert look_up_block(home / LEDGER, honest._replace(height=10**6)) is Finding.ENDED_LEDGER
+    assert look_up_block(home / LEDGER, later) is Finding.ENDED_LEDGER
+    assert look_up_block(home / LEDGER, honest._replace(ledger=OTHER)) is Finding.OTHER_LEDGER
     shutil.rmtree(home / PREDECESSORS)
-    assert look_up_block(home, honest) is Finding.BEFORE
-    assert look_up_block(home, later) is Finding.ENDED_LEDGER
-    assert look_up_block(home, honest._replace(time_s=FAR_S)) is Finding.ENDED_LEDGER
-    assert look_up_block(home, later._replace(ledger=OTHER)) is Finding.OTHER_LEDGER
+    assert look_up_block(home / LEDGER, honest) is Finding.BEFORE
+    assert look_up_block(home / LEDGER, later) is Finding.ENDED_LEDGER
+    assert look_up_block(home / LEDGER, honest._replace(time_s=FAR_S)) is Finding.ENDED_LEDGER
+    assert look_up_block(home / LEDGER, later._replace(ledger=OTHER)) is Finding.OTHER_LEDGER
 
 
 @pytest.mark.parametrize("is_partner", [True, False])
