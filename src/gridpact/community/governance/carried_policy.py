@@ -13,7 +13,7 @@ from gridpact.community.governance.oversight_texts import OversightSummary
 from gridpact.community.governance.policy_texts import describe_fees
 from gridpact.community.governance.price_texts import describe_prices
 from gridpact.community.governance.printable import make_printable
-from gridpact.community.tariffs.agreed import build_price_table, encode_price_table
+from gridpact.community.tariffs.agreed import encode_price_table
 from gridpact.community.trading.terms import format_terms, join_terms
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app import genesis6
@@ -25,21 +25,23 @@ if TYPE_CHECKING:
     from datetime import date
 
     from gridpact.community.settings import Settings
+    from gridpact.ledger.policy.prices import PriceTable
     from gridpact.ledger.rules.genesis import Genesis
     from gridpact.ledger.rules.terms import MarketTerms
 
 
 def add_policy(
-    genesis: Genesis, settings: Settings, later_terms: list[MarketTerms], first_unbilled_day: date
+    genesis: Genesis,
+    settings: Settings,
+    prices: PriceTable | None,
+    later_terms: list[MarketTerms],
+    first_unbilled_day: date,
 ) -> Genesis:
-    """Return a successor's genesis with the prices, fees and VAT status of its settings.
+    """Return a successor's genesis with these prices, and its settings' fees and VAT status.
 
     Raises:
         InputError: the partners could not read the result.
     """
-    prices = None
-    if not settings.has_contracts and (not settings.is_trading or settings.sharing_until):
-        prices = build_price_table(settings.prices, settings.time_of_day)
     fees, vat = build_fee_table(settings), build_vat_table(settings)
     policy = CarriedPolicy(prices, fees, vat, later_terms, first_unbilled_day.isoformat())
     genesis = replace(genesis, version=genesis6.VERSION, policy=policy)

@@ -86,6 +86,11 @@ class Mode(ABC):
         """Return whether members can sell under reverse charge, which needs the buyer's id."""
         return bool(settings.sender.vat_id or settings.sender.register_id)
 
+    @classmethod
+    def has_shared_days(cls, settings: Settings) -> bool:
+        """Return whether any day is shared by a key, at the prices in the settings."""
+        return True
+
     @abstractmethod
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
         """Return the mode's lines of `community status`."""

@@ -68,6 +68,10 @@ class Contracts(Sharing):
     def allows_reverse_charge(cls, settings: Settings) -> bool:
         return False  # Neighbours consume the energy, and only a reseller may owe the VAT.
 
+    @classmethod
+    def has_shared_days(cls, settings: Settings) -> bool:
+        return False
+
     def describe_status(self, people: Sequence[Person], today: date) -> Iterable[str]:
         yield from describe_contracts(self.office, people, today)
         yield from super().describe_status(people, today)

@@ -19,6 +19,7 @@ from gridpact.community.office import Task
 from gridpact.community.readings.backlog import Backlog, plan_backlog
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.series import Readings
+from gridpact.community.settings import Settings
 from gridpact.community.trading.agents import plan_site_instructions
 from gridpact.community.trading.connections import plan_connections
 from gridpact.community.trading.fuels import plan_fuels
@@ -57,6 +58,10 @@ class Trading(Mode):
     has_market = True
     has_voted_term = True
     has_devices_on_ledger = True
+
+    @classmethod
+    def has_shared_days(cls, settings: Settings) -> bool:
+        return bool(settings.sharing_until)
 
     def bills_files(self, day: date) -> bool:
         terms = self.office.terms.on(day.isoformat())

@@ -24,9 +24,10 @@ from gridpact.community.actions.succession.parts import Roots, divide_entries
 from gridpact.community.backups.restore import require_confirmed_restore
 from gridpact.community.billing.issue_log import require_issued
 from gridpact.community.governance.carried_policy import add_policy
-from gridpact.community.modes.lookup import get_mode
+from gridpact.community.modes.lookup import find_mode, get_mode
 from gridpact.community.office import command_line
 from gridpact.community.readings.day_prices import first_unbilled_day
+from gridpact.community.tariffs.agreed import build_price_table
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
@@ -95,7 +96,10 @@ def plan_move(
     if len(genesis.validators) > 1:
         later_terms = office.terms.terms[1:] if destination.keeps_market else []
         parsed = parse_settings(settings, office.folder)
-        genesis = add_policy(genesis, parsed, later_terms, first_unbilled_day(office))
+        prices = None
+        if find_mode(parsed.market).has_shared_days(parsed):
+            prices = build_price_table(parsed.prices, parsed.time_of_day)
+        genesis = add_policy(genesis, parsed, prices, later_terms, first_unbilled_day(office))
     check_members(office, genesis, settings, live.keys() - keys)
     return Plan(genesis, settings, roots)
 
