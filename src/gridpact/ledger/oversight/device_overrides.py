@@ -21,7 +21,7 @@ def override_devices(call: Call, body: OverrideDevices, _: None) -> Verdict:
     The partners get a notice of each version, unless the witness confirms it.
 
     Rejections: UNKNOWN_MARKET unless the market has terms; VERSION_STALE unless readings of this
-    version are stored, which those of a day that has ended are not.
+    version are stored. A day that has ended has none.
     """
     draft, market, member, day = call.draft, body.market, body.participant, body.day
     if not is_real_market(draft, market):

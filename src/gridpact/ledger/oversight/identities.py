@@ -20,7 +20,10 @@ from gridpact.ledger.rules.interfaces import Call, DeferredContext
 
 
 def record_identity(call: Call, body: RecordIdentity, hashes: IdentityHashes) -> Verdict:
-    """Request that a member's name, IBAN and VAT status have these hashes."""
+    """Request that a member's name, IBAN and VAT status have these hashes.
+
+    Rejections: none before the barrier.
+    """
     return Verdict.ACCEPTED
 
 
