@@ -47,6 +47,7 @@ from gridpact.community.actions.payments.bookings import book as book_statements
 from gridpact.community.actions.payments.shares import SetShares
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.actions.readings import meter_files as readings
+from gridpact.community.actions.readings.device_replacement import ReplaceDeviceReadings
 from gridpact.community.actions.readings.eda import SendEdaRequest
 from gridpact.community.actions.settings import edits as settings
 from gridpact.community.actions.settings.settings_file import edit_settings, read_settings_text
@@ -685,6 +686,7 @@ def test_all_front_ends_give_equal_findings_and_records(
     others |= {ReleaseFiles, ReplaceCopy}  # These need partners; see test_partner_copy.py.
     others |= {ChooseTarget}  # Each front end has its own place; see cli/office/test_copy.py.
     others |= {LeaveAsItIs}  # test_questions.py answers a question in every front end.
+    others |= {ReplaceDeviceReadings}  # This needs devices; see test_device_replacement.py.
     others |= {CastVote}  # This needs five validators; see test_member_votes.py.
     earlier, results = len(select_requests(original)), []
     # Sharing has no actions of its own, and most tests of the pages use it.

@@ -8,6 +8,7 @@ from unittest.mock import patch
 
 import pytest
 from tests.support.community_folder import ADA, SUN, day_file, new_office, take
+from tests.support.consortium import share_one_ledger
 from tests.support.node_runs import count_verdicts
 from tests.support.trading_community import day, run
 from tests.support.trading_invoices import TABLE, close_december, list_documents, write_day
@@ -15,7 +16,6 @@ from tests.support.witnessed_office import WITNESS, Witnessed, found_witnessed
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.governance.test_fees import configure
-from tests.unit.community.members.test_pseudonyms import move_onto_validators
 
 from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.office.readings.watcher import InboxWatcher
@@ -127,11 +127,17 @@ def test_a_moved_community_gives_its_secret_and_corrects_only_confirmed_days(tmp
     office = new_office(tmp_path, f"{table}Sun;{SUN};Erzeugung;30.06.2025\n")
     take(office, day_file(tmp_path, date(2025, 6, 30)))
     close(office, "2025-06", unlock(office.folder / KEY), date(2025, 7, 2))
-    office = move_onto_validators(office.folder, "--market", "auction", "--witness", WITNESS)
-    secret = open_witness_key(office, Witnessed(tmp_path).witness)
+    options = "--local-validators", 4, "--market", "auction", "--witness", WITNESS
+    run("community", "move", office.folder, *options)
+    share_one_ledger(office.folder)
+    run("community", "move", office.folder)
+    partners = Witnessed(tmp_path)
+    office = partners.open()
+    secret = open_witness_key(office, partners.witness)
     digest = Pseudonyms(secret).hide(point_id(ADA)).removeprefix("point-")
     assert office.entries.memberships["m1"].participations[0].meter == f"point-000000-{digest}"
     configure(office.folder, {("prices", "shared"): {date(2025, 6, 1): 15}})
+    partners.adopt("--prices")
     assert find_stop(office.folder, CorrectPeriod("2025-06", ["prices"]))[0] == UNCONFIRMED
 
 
