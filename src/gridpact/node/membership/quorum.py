@@ -32,13 +32,13 @@ def compute_quorum_weight(engine: str, weights: Mapping[str, int]) -> int:
     return bisect_left(candidates, True, key=partial(_is_quorum, engine, weights))
 
 
-def count_possible_liars(engine: str, peers: int) -> int:
-    """Return how many of a validator's peers may lie, so that a report needs one more than these.
+def count_tolerated_faults(engine: str, peers: int) -> int:
+    """Return how many of a validator's peers may be Byzantine; a report needs one peer more.
 
-    A synchronous protocol tolerates any minority. Raft tolerates no liar, but gets the margin of
-    the other engines, so that a single peer cannot stop a validator for good.
+    A synchronous protocol tolerates any minority. Raft tolerates no Byzantine peer, but gets the
+    margin of the other engines, so that a single peer cannot stop a validator for good.
 
-    >>> [count_possible_liars(engine, 4) for engine in ("raft", "pbft", "cometbft", "sdbft")]
+    >>> [count_tolerated_faults(engine, 4) for engine in ("raft", "pbft", "cometbft", "sdbft")]
     [1, 1, 1, 2]
     """
     if ENGINES[engine].protocol and protocol_of(engine).finality is Finality.SYNCHRONOUS:

@@ -42,7 +42,7 @@ from gridpact.node.membership.known_seats import (
     record_removal,
     write_known_seats,
 )
-from gridpact.node.membership.quorum import count_possible_liars
+from gridpact.node.membership.quorum import count_tolerated_faults
 from gridpact.node.membership.settings import ReplicaMember, ReplicaSettings, split_address
 
 _log = get_logger(__name__)
@@ -181,8 +181,8 @@ class Roster:
 
         A removal on its own ledger does not stop it, because peers may still need that block.
         """
-        liars = count_possible_liars(self._settings.engine, len(self.others))
-        if len(set(peers) & set(self.others)) > liars:
+        faults = count_tolerated_faults(self._settings.engine, len(self.others))
+        if len(set(peers) & set(self.others)) > faults:
             with suppress(StoreError):  # The validator must stop even if its disk is full.
                 record_removal(self._home, self._genesis, self._settings.name)
             text = (

@@ -8,7 +8,7 @@ from pathlib import Path
 from gridpact.core.errors import InputError
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.node.membership.known_seats import record_removal
-from gridpact.node.membership.quorum import count_possible_liars
+from gridpact.node.membership.quorum import count_tolerated_faults
 from gridpact.node.membership.settings import NODE
 from gridpact.node.office_copy.heads import OFFICE
 from gridpact.node.office_copy.store import REPLACED, CopyStore
@@ -21,7 +21,7 @@ from gridpact.operations.doctor.ports import probe_peers
 def is_removal_reported(engine: str, probes: Mapping[str, Probe]) -> bool:
     """Return whether at least f + 1 peers report the removal, as `Roster.check_dismissals` asks."""
     count = sum(result.outcome is ProbeOutcome.REMOVED for result in probes.values())
-    return count > count_possible_liars(engine, len(probes))
+    return count > count_tolerated_faults(engine, len(probes))
 
 
 def detect_removal(folder: Path) -> None:
@@ -49,7 +49,7 @@ def _record_replacement(folder: Path, engine: str, probes: Mapping[str, Probe]) 
         for status in statuses
         if status.height > ledger.height and status.office_key not in {"", own_key}
     ]
-    if len(heights) > (faults := count_possible_liars(engine, len(probes))):
+    if len(heights) > (faults := count_tolerated_faults(engine, len(probes))):
         # Faulty peers may exaggerate, but a correct one has reached the (f + 1)th greatest height.
         height = sorted(heights, reverse=True)[faults]
         CopyStore(folder, genesis_hash(ledger.genesis)).write_state(REPLACED, height)

@@ -35,7 +35,7 @@ from gridpact.node.client.submission import NONCE_RACES, send
 from gridpact.node.client.submitter import Author, TransactionRequest
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.membership.layout import ENDING
-from gridpact.node.membership.quorum import count_possible_liars
+from gridpact.node.membership.quorum import count_tolerated_faults
 from gridpact.node.relocation import choose_node_id, write_successor_home
 from gridpact.node.storage.store import DATABASE
 from gridpact.operations.doctor.facts import read_validator_facts
@@ -203,10 +203,10 @@ class Participant:
             return False  # The chain cannot freeze without this validator.
         validator = read_validator_facts(self._home)
         probes = probe_peers(validator).values()
-        liars = count_possible_liars(validator.engine, len(probes))
+        faults = count_tolerated_faults(validator.engine, len(probes))
         endings = Counter(probe.received.status.ending for probe in probes if probe.received)
         for ending, peers in endings.items():
-            if ending and peers > liars:  # At least one of these peers is honest.
+            if ending and peers > faults:  # At least one of these peers is honest.
                 write_atomically(self._staging / ENDING, ending)
                 return True
         return False

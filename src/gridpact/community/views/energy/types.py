@@ -56,7 +56,7 @@ class Totals(Struct, frozen=True, gc=False):
     own_price_days: int = 0
     """Number of days whose energy is compared with the member's binding prices."""
     network_fee_nano: int = 0
-    """The network fee on `bought_wh`, whoever bills it. Only a partner's server computes it."""
+    """The network fee on `bought_wh`, even if billed elsewhere; set only on a partner's server."""
     uncompared_days: int = 0
     """Number of days without a known saving and network fee, because only the office has them."""
 
