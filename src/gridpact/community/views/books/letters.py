@@ -38,7 +38,10 @@ def describe_money(summary: MoneySummary, currency: str) -> list[Table | Message
     if not saving.periods:
         return [
             payments,
-            Message("No invoiced period lies within these days, so there is no saving after fees."),
+            Message(
+                "You have no invoice or credit note whose period lies within these days, so there "
+                "is no saving after fees."
+            ),
         ]
     rows = [
         [Message("Saved on energy"), Cents(saving.energy_cents)],
