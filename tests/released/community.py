@@ -180,8 +180,16 @@ def create_accounts(folder: Path) -> None:
         client.post("/me/device").raise_for_status()
 
 
-def write_expected(folder: Path, resume: Callable[[Path], object], **more: object) -> None:
-    """Write `expected.json`, with the documents that `resume` returns for a copy of the folder."""
+def write_expected(
+    folder: Path,
+    resume: Callable[[Path], object],
+    afterwards: dict[str, Callable[[Path], object]] | None = None,
+    **more: object,
+) -> None:
+    """Write `expected.json`, with the documents that `resume` returns for a copy of the folder.
+
+    `afterwards` has further keys, with the functions that read their values from the resumed copy.
+    """
     with tempfile.TemporaryDirectory() as scratch:
         copy = copy_private(folder, Path(scratch) / "copy")
         audit = json.loads(run(copy, "audit", "sonnfeld/ledger", "--json"))
@@ -193,6 +201,7 @@ def write_expected(folder: Path, resume: Callable[[Path], object], **more: objec
             **more,
             "october": resume(copy),
         }
+        expected |= {key: read(copy) for key, read in (afterwards or {}).items()}
     (folder / "expected.json").write_text(json.dumps(expected, indent=1) + "\n")
 
 

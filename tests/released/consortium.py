@@ -124,6 +124,23 @@ def read_confirmation(folder: Path, period: str) -> tuple[int, list[str]]:
     return proved["readings"]["confirmed_days"], proved["readings"]["witnesses"]
 
 
+def read_trust(folder: Path, period: str, validators: str) -> list[object]:
+    """Verify a period's first invoice at a partner; return the evidence and its recipient's proof.
+
+    The proof's time shows whether the office still had its salts, or recorded the hashes again.
+    """
+    invoice = min((folder / OFFICE / "documents" / period).glob("*.pdf"))
+    proved = json.loads(run(folder, "verify", invoice, "--validators", validators, "--json"))
+    return [proved["trusted"], proved["recipient"]["status"], proved["recipient"]["since_s"]]
+
+
+def read_signed_trust(folder: Path) -> list[list[object]]:
+    """Verify an invoice of each month by the validators' signatures, without a ledger."""
+    return [
+        read_trust(folder, period, f"{SECOND}/genesis.json") for period in ("2024-09", "2024-10")
+    ]
+
+
 def extract_copy(folder: Path) -> list[str]:
     """Decrypt the deputy's copy, and return the documents in it that equal the office's."""
     with TemporaryDirectory() as scratch:
@@ -175,7 +192,8 @@ def record(folder: Path) -> None:
     write_readings(folder / "october.csv", date(2024, 10, 4), 28)
     with at_time("2024-11-01 11:00"):
         run(folder, "community", "import", SECOND, "october.csv")
-    write_expected(folder, resume, copied_files=extract_copy(folder), witness=WITNESS)
+    afterwards = {"trust": read_signed_trust}
+    write_expected(folder, resume, afterwards, copied_files=extract_copy(folder), witness=WITNESS)
 
 
 def resume(folder: Path) -> dict[str, list[object]]:

@@ -150,8 +150,10 @@ class World:
 
     def resume(self, bench: Bench) -> None:
         """Send the rows that are accepted on the stored chain, and apply them at a barrier."""
+        # A request stores its expiry, and the engine that replays these rows has the real clock.
+        timed = [write for _, _, write in dict(TABLE)["request_prices"]]
         for write in self.rows:
-            if try_row(bench, write) == Verdict.ACCEPTED:
+            if write not in timed and try_row(bench, write) == Verdict.ACCEPTED:
                 bench.accept(write(bench))
         self.pass_barrier(bench)
 
@@ -185,4 +187,5 @@ LEDGERS = {
     "cancelled-move": World(cancel_move, has_bare_barrier=True),
     "renamed-points": World(rename_points),
     "fuels": World(WORLDS["fuel"]),
+    "overrides": World(WORLDS["override_devices"], has_bare_barrier=True),
 }

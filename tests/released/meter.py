@@ -34,10 +34,11 @@ def open_store(folder: Path) -> closing[MeterStore]:
     return closing(MeterStore(meter.keep, meter.limits))
 
 
-def feed_readings(store: MeterStore, minutes: range) -> None:
-    """Feed one reading a minute; the import register restarts from zero in minute 2000."""
+def feed_readings(store: MeterStore, minutes: range, *, is_old_meter: bool = False) -> None:
+    """Feed one reading a minute; a new meter's import register starts from zero in minute 2000."""
     for minute in minutes:
-        import_milliwh = 7_321 * (minute - 2000) + (12_408_331_000 if minute < 2000 else 0)
+        offset_milliwh = 12_408_331_000 if is_old_meter or minute < 2000 else 0
+        import_milliwh = 7_321 * (minute - 2000) + offset_milliwh
         sunny_minutes = minute // 1440 * 480 + min(max(minute % 1440 - 540, 0), 480)
         readings = {
             Register(Direction.IMPORT, "SML/E_in"): import_milliwh,
@@ -67,6 +68,12 @@ def count_next_hour(store: MeterStore) -> list[Any]:
     return read_contents(store)["slots"][stored:]
 
 
+def count_after_return(store: MeterStore) -> dict[str, float]:
+    """Let the replaced meter's register return, which needs its stored state; return the totals."""
+    feed_readings(store, range(STOP_MINUTE + 60, STOP_MINUTE + 90), is_old_meter=True)
+    return read_contents(store)["totals_wh"]
+
+
 def record(folder: Path) -> None:
     (folder / "meter.toml").write_text(SETTINGS)
     with open_store(folder) as store:
@@ -91,4 +98,5 @@ def record(folder: Path) -> None:
         open_store(shutil.copytree(folder, Path(scratch) / "meter")) as store,
     ):
         expected = {"contents": read_contents(store), "next_hour": count_next_hour(store)}
+        expected["after_return"] = count_after_return(store)
     (folder / "expected.json").write_bytes(msgspec.json.encode(expected) + b"\n")

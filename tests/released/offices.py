@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import shutil
 from collections.abc import Callable
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from pathlib import Path
 
 from tests.released.community import (
@@ -25,37 +25,53 @@ from tests.released.community import (
 )
 
 from gridpact.community.actions.battery_reports import report_battery
+from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.membership.battery_reports import list_battery_reports
+from gridpact.community.office import MARKET
+from gridpact.ledger.carbon.corrections import read_corrected_carbon
+from gridpact.ledger.carbon.days import get_carbon_day
 from gridpact.operations.view import read_ledger
 
 TRADING_MEMBERS = """\
-Name;Zählpunkt;Richtung;von;bis;Straße;PLZ;Ort;Anlage (kWp)
-Ada Moser;{};Verbrauch;24.09.2024;03.10.2024;Weg 1;4020;Linz;
-Ben Kern;{};Verbrauch;24.09.2024;03.10.2024;Weg 2;4020;Linz;
-Ben Kern;{};Einspeisung;24.09.2024;03.10.2024;Weg 2;4020;Linz;7
-Cleo Größ;{};Verbrauch;24.09.2024;03.10.2024;Weg 3;4020;Linz;
+Name;Zählpunkt;Richtung;von;bis;Straße;PLZ;Ort;Anlage (kWp);Technologie;CO2 g/kWh
+Ada Moser;{};Verbrauch;24.09.2024;03.10.2024;Weg 1;4020;Linz;;;
+Ben Kern;{};Verbrauch;24.09.2024;03.10.2024;Weg 2;4020;Linz;;;
+Ben Kern;{};Einspeisung;24.09.2024;03.10.2024;Weg 2;4020;Linz;7;gas;450
+Cleo Größ;{};Verbrauch;24.09.2024;03.10.2024;Weg 3;4020;Linz;;;
 """
 """The members leave on 3 October, which makes the rest of the month cheap to run."""
+TIME_OF_DAY = "10:00-13:00 mon-fri feed_in=5; 15:00-18:00 retail=42"
 
 
 def record_trading(folder: Path) -> None:
     """Record a sharing community that has moved to an auction, on a stepped clock.
 
     September is invoiced and archived. The market stops in the night to 3 October, with open orders
-    and with trades that wait for their readings.
+    and with trades that wait for their readings. Ben's plant burns gas, and the prices of the
+    members' suppliers bind. All time windows lie in hours in which the plant runs.
     """
     with at_time("2024-09-29 10:00"):
         create_community(folder)
         admit_members(folder, TRADING_MEMBERS)
         import_readings(folder, date(2024, 9, 24), 5)
+        run_office(folder, "supplier", "Ada Moser", "--retail", 30)
         market = ("--market", "auction", "--start", "2024-09-30", "--slot-minutes", 60)
         terms = ("--term", "wait=2d", "--term", "correction_days=1", "--carbon", 200)
         run_office(folder, "move", *market, *terms, "--rehearsal", "stepped", "--copy", "moved")
     shutil.rmtree(folder / "sonnfeld")
     (folder / "moved").rename(folder / "sonnfeld")
+    admit_members(folder, TRADING_MEMBERS)  # Only a market reads the columns of the plant.
     run_office(folder, "instruct", "Ben Kern", "--set", "sell_above=12")
     run_office(folder, "instruct", "Ben Kern", "--set", "battery={capacity_kwh=6.4, power_kw=5}")
-    run_office(folder, "terms", "network_fee=4", "--from", "2024-10-02")
+    new_terms = ("network_fee=4", "carbon=250", f"time_of_day={TIME_OF_DAY}")
+    run_office(folder, "terms", *new_terms, "--from", "2024-10-02")
+    run_office(
+        folder, "supplier", "Ada Moser", "--retail", 28, "--retail-windows", "09:00-12:00 16"
+    )
+    run_office(
+        folder, "supplier", "Ben Kern", "--feed-in", 7, "--feed-in-windows", "14:00-16:00 15"
+    )
+    import_intensities(folder)
     run_office(folder, "allowances", "--set", "per_day=2.5")
     run_office(folder, "advance", "2024-10-01")
     import_readings(folder, date(2024, 9, 29), 2)
@@ -63,7 +79,46 @@ def record_trading(folder: Path) -> None:
     run_office(folder, "close", "2024-09")
     write_readings(folder / "october.csv", date(2024, 10, 1), 3)
     report_charge(folder)
-    write_expected(folder, resume_trading, battery=read_battery(folder))
+    write_expected(
+        folder,
+        resume_trading,
+        afterwards={"carbon": read_carbon},
+        battery=read_battery(folder),
+        suppliers=read_suppliers(folder),
+    )
+
+
+def import_intensities(folder: Path) -> None:
+    """Import the grid's carbon intensity from 30 September until noon on the members' last day."""
+    start = datetime(2024, 9, 30, tzinfo=VIENNA)
+    rows = (f"{(start + timedelta(hours=hour)).isoformat()},{90 + 3 * hour}" for hour in range(84))
+    path = folder / "station.csv"
+    path.write_text("\n".join(["start,intensity (g CO2/kWh)", *rows]) + "\n", "utf-8")
+    run_office(folder, "import", path.name)
+    path.unlink()
+
+
+def read_suppliers(folder: Path) -> dict[str, object]:
+    """Return the prices of each member's supplier by their first day, as the office has them."""
+    return {
+        member: {str(first_day): prices.to_json() for first_day, prices in history.entries}
+        for member, history in read_supplier_history(folder / "sonnfeld").items()
+    }
+
+
+def read_carbon(folder: Path) -> dict[str, object]:
+    """Return the factors of the members' last day, and the carbon of Ada's consumption on it."""
+    with read_ledger(folder / "sonnfeld/ledger") as view:
+        day = get_carbon_day(view, MARKET, "2024-10-03")
+        statement = read_corrected_carbon(view, "m1", "2024-10-03")
+    return {
+        "grid_mg_per_kwh": day.grid_mg_per_kwh,
+        "highest_mg_per_kwh": day.highest_mg_per_kwh,
+        "source": day.source,
+        "missing_slots": day.missing_slots,
+        "load_ug": statement.load_ug,
+        "bought_ug": statement.bought_ug,
+    }
 
 
 def report_charge(folder: Path) -> None:

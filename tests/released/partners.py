@@ -28,6 +28,7 @@ from tests.released.consortium import (
     THIRD,
     choose_free_ports,
     read_states,
+    read_trust,
     run_nodes,
     vote,
 )
@@ -66,7 +67,12 @@ def record(folder: Path) -> None:
         nodes.wait_until(lambda: read_states(folder)[MOVE_PROPOSAL] == "approved")
         run_office(folder, "move")
     write_readings(folder / "october.csv", date(2024, 10, 4), 28)
-    write_expected(folder, resume)
+    write_expected(folder, resume, {"trust": read_ledger_trust})
+
+
+def read_ledger_trust(folder: Path) -> list[object]:
+    """Verify an invoice of October against a partner's ledger."""
+    return read_trust(folder, "2024-10", SECOND)
 
 
 def resume(folder: Path) -> dict[str, list[object]]:

@@ -6,7 +6,7 @@ import json
 import shutil
 
 import pytest
-from tests.released.meter import count_next_hour, open_store, read_contents
+from tests.released.meter import count_after_return, count_next_hour, open_store, read_contents
 from tests.released.recordings import list_recordings, name_recording
 from tests.unit.apps.cli.small_run import call
 
@@ -21,6 +21,8 @@ def test_store_returns_its_contents_and_counts_from_its_registers(folder):
     with open_store(folder) as store:
         assert read_contents(store) == expected["contents"]
         assert count_next_hour(store) == expected["next_hour"]
+        if "after_return" in expected:  # Releases before 0.6.0 store no replaced register.
+            assert count_after_return(store) == expected["after_return"]
 
 
 def test_show_prints_the_energy_of_the_last_day(folder):

@@ -67,6 +67,9 @@ def test_trading_community_bills_its_next_month(folder, expected):
     if "battery" in expected:  # Releases before 0.4.0 have no battery plans.
         assert offices.read_battery(folder) == expected["battery"]
     assert resume_trading(folder) == expected["october"]
+    if "suppliers" in expected:  # Releases before 0.6.0 have neither binding prices nor fuels.
+        assert offices.read_suppliers(folder) == expected["suppliers"]
+        assert offices.read_carbon(folder) == expected["carbon"]
     assert len(audit(folder, expected)["predecessors"]) == 1
 
 
@@ -103,6 +106,8 @@ def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
     if witness := expected.get("witness"):  # Releases before 0.4.0 have none.
         for period, days in (("2024-09", 7), ("2024-10", 31)):
             assert consortium.read_confirmation(folder, period) == (days, [witness])
+    if "trust" in expected:  # Invoices before 0.6.0 prove neither signatures nor their recipient.
+        assert consortium.read_signed_trust(folder) == expected["trust"]
     states = consortium.read_states(folder)
     assert states == {1: "enacted", 2: "rejected", 3: "enacted", 4: "enacted"} | later_proposals
     for home in (consortium.OFFICE, consortium.NEWCOMER):
@@ -113,6 +118,8 @@ def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
 def test_sharing_community_on_validators_bills_its_next_month(folder, expected):
     check_september(folder, expected)
     assert partners.resume(folder) == expected["october"]
+    if "trust" in expected:  # Validators before 0.6.0 have no hashes of the recipients.
+        assert partners.read_ledger_trust(folder) == expected["trust"]
     assert len(audit(folder, expected)["predecessors"]) == 2
 
 
