@@ -61,7 +61,7 @@ test-all: test-list       ## every test, with a check that none was left out
 test-home: .venv/.test $(HOME_PROGRAMS)/.made ## the manual's recipes in real Home Assistant and EMHASS; needs Linux, mosquitto and HA_PYTHON=python3.14
 	PATH="$$PATH:/usr/sbin" GRIDPACT_HOME_PROGRAMS=$(HOME_PROGRAMS) GRIDPACT_REQUIRE_SERVICES=1 unshare --map-root-user --net \
 	  sh -c 'ip link set lo up && ip route add multicast 224.0.0.0/4 dev lo && exec "$$@"' sh $(BIN)/python -m pytest tests/home/recipes.py $(ARGS)
-test-long: .venv/.test cometbft ## searches and soaks at their full size
+test-long: .venv/.test cometbft ethereum ## searches and soaks at their full size
 	GRIDPACT_FULL_SEARCH=1 $(PYTEST) -n auto -m "search or hypothesis" $(ARGS)
 lint: .venv/.check        ## format, lint, types
 	$(BIN)/ruff format --check && $(BIN)/ruff check
