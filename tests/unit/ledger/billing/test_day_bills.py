@@ -6,6 +6,7 @@ from tests.support.bargain_harness import RULES, TRANSFERS, bid_of, bids_of, cer
 from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.block_harness import quotes
 from tests.support.call_counts import count_calls
+from tests.support.governance import adopt, changes
 from tests.support.ledger_harness import (
     AUDITOR,
     DAY,
@@ -527,8 +528,8 @@ def test_microgrids_are_settled_by_the_meters_at_their_connections():
     assert all(bench.account(name) == (bench.sum_period(name), 0) for name in bids)
 
 
-@pytest.mark.parametrize(("rules", "part"), [(9, "traded"), (10, "transfer")])
-def test_the_share_of_an_idle_microgrid_has_its_own_line_from_rules_10(rules, part):
+def bill_bargain_with_idle_member(rules):
+    """Return a bench with a billed day, on which Eve got a share of the gain without energy."""
     bids = bids_of() | {"eve": bid_of([0], [0], [0])}
     bench = RealBench(*bids, market=Market(MARKET, LENGTH_S, "microgrid", RULES), rules=rules)
     bench.accept(*(bench.microgrid(name, bid) for name, bid in bids.items()))
@@ -536,10 +537,28 @@ def test_the_share_of_an_idle_microgrid_has_its_own_line_from_rules_10(rules, pa
     bench.accept(bench.clearing(certify_real(bids)))
     bench.deliver({"sun": [4_000], "ann": [-3_000], "bob": [-1_000], "eve": [0]})
     bench.bill_day()
+    return bench
+
+
+@pytest.mark.parametrize(("rules", "part"), [(9, "traded"), (10, "transfer")])
+def test_the_share_of_an_idle_microgrid_has_its_own_line_from_rules_10(rules, part):
+    bench = bill_bargain_with_idle_member(rules)
     share_nano, _ = bench.account("eve")
     assert share_nano > 0
     assert bench.summarize("eve") == {f"sale {part}": (0, share_nano)}
     assert list(bench.summarize("sun")) == ["sale traded"]
+
+
+def test_a_transfer_that_rules_9_have_billed_is_not_billed_again_under_rules_10():
+    bench = bill_bargain_with_idle_member(9)
+    billed, balance = bench.summarize("eve"), bench.account("eve")
+    adopt(bench, changes(rules=10))
+    # Bob took more than he had bought. That changes no share, but the day is computed again.
+    bench.import_file({"bob": [-1_500]})
+    assert bench.bill_day(NEXT_PERIOD) == Verdict.ACCEPTED
+    assert bench.member_day("bob").settled == 2
+    assert bench.list_lines("eve", NEXT_PERIOD) == []
+    assert (bench.summarize("eve"), bench.account("eve")) == (billed, balance)
 
 
 def test_the_work_of_settling_a_slot_does_not_grow_with_the_slots_of_its_day():
