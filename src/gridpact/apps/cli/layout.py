@@ -11,6 +11,11 @@ from typer.core import TyperCommand, TyperGroup
 
 from gridpact.apps.cli.tree import ROOT, Command, Group, list_former_spellings
 
+_NUMBER_REMEDIES = {
+    "float_parsing": "Give a number without a unit, and with a point before any decimals.",
+    "int_parsing": "Give a whole number without a unit.",
+}
+
 
 def _without_type(params: list[Any]) -> list[Any]:
     """Hide the type placeholder of flags, which take no value."""
@@ -20,17 +25,27 @@ def _without_type(params: list[Any]) -> list[Any]:
     return params
 
 
+def _explain_bad_number(cause: BaseException | None) -> str:
+    """Return the value and the remedy if pydantic could not read a number, or an empty text."""
+    # Newer versions of Typer convert with pydantic, whose messages leave the value out.
+    for detail in getattr(cause, "errors", list)():
+        if remedy := _NUMBER_REMEDIES.get(detail["type"]):
+            return f"{detail['input']!r} cannot be read. {remedy}"
+    return ""
+
+
 class _Command(TyperCommand):
     def get_params(self, ctx: Any) -> list[Any]:
         return _without_type(super().get_params(ctx))
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Parse arguments, using a missing parameter's help text as its error message."""
+        """Parse arguments, and explain a missing parameter or a text that is no number."""
         try:
             return super().parse_args(ctx, args)
         except typer.BadParameter as error:
             if not error.message:  # a missing parameter has no message
                 error.message = getattr(error.param, "help", None) or ""
+            error.message = _explain_bad_number(error.__cause__) or error.message
             raise
 
 
