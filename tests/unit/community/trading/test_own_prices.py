@@ -186,6 +186,25 @@ def test_prices_are_signed_while_the_proposal_of_the_term_is_open(tmp_path):
     assert list_bound_retail(folder, 1, 2) == [None, 180_000]
 
 
+@pytest.mark.parametrize(("term", "is_listed"), [(COMMON, True), (OWN, False)])
+def test_a_validators_proposal_lists_the_prices_that_start_to_bind(tmp_path, term, is_listed):
+    folder = found_stepped_consortium(tmp_path, "auction", *term)
+    enter(folder, "m1", "--retail", 18)
+    new = ("validator", "proposal", "new", folder, *OWN, "--from", day(2), "--term")
+    assert ("Ada Moser" in run(*new, "feed_in=7")) == is_listed
+    done = call(*new, "feed_in=6", "--json")
+    assert len(json.loads(done.out)["proposals"]) == 1
+    assert ("Ada Moser" in done.err) == is_listed
+
+
+@pytest.mark.parametrize("text", ["23 ct", "23,5"])
+def test_a_price_that_is_no_number_is_shown_in_the_error(folder, text):
+    done = call("community", "supplier", folder, "m1", "--retail", text)
+    assert done.code == 2
+    assert text in done.err
+    assert read_record(folder) is None
+
+
 def test_a_community_that_starts_to_trade_lists_and_signs_the_stored_prices(tmp_path):
     folder = community_folder.new_office(tmp_path, TABLE).folder
     enter(folder, "m1", "--retail", 18)

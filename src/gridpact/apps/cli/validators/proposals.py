@@ -14,6 +14,7 @@ from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from gridpact.community.governance.drafts import ProposalDraft
     from gridpact.community.governance.summaries import ProposalSummary
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -158,8 +159,33 @@ def new(
         ),
     )
     with copy_afterwards(folder):
-        summary = submit_proposal(folder, open_duty_key(folder, key), draft)
+        duty_key = open_duty_key(folder, key)
+        notes = _list_binding_prices(folder, draft)  # The proposal may change the terms at once.
+        summary = submit_proposal(folder, duty_key, draft)
     print_proposals([summary], as_json=as_json)
+    for note in notes:
+        typer.echo(note, err=as_json)
+
+
+def _list_binding_prices(folder: Path, draft: ProposalDraft) -> list[str]:
+    """Name the members' stored prices that start to bind. Only the office's folder has them."""
+    from gridpact.community.office import LEDGER, SETTINGS, Office
+    from gridpact.community.trading.own_price_checks import list_binding_prices
+    from gridpact.ledger.governance.types import Propose
+    from gridpact.ledger.rules.own_prices import do_prices_bind
+    from gridpact.operations.view import read_ledger
+
+    if "supplier_prices" not in draft.terms or not (folder / SETTINGS).is_file():
+        return []
+    with read_ledger(folder / LEDGER) as view:
+        request = draft.build(view)
+    if not isinstance(request, Propose):
+        return []
+    office = Office.open(folder)
+    first = request.changes.terms[0]
+    if do_prices_bind(office.terms.at(first.start_s)):
+        return []
+    return [str(finding) for finding in list_binding_prices(office, first)]
 
 
 @proposal.command("list")
