@@ -71,9 +71,7 @@ def add_community(
     if _awaits_validator(instance):
         yield from export_genesis(instance)
         start_services(instance, [instance.node_unit])
-        yield "Once all have joined, finish the move and start the web app:"
-        yield f"  gridpact server run {name} community move {name}"
-        yield f"  gridpact server add {name}"
+        yield from _describe_end_of_move(name)
         return
     _stop_and_update(instance)
     start_services(instance, instance.list_units())
@@ -85,6 +83,12 @@ def _awaits_validator(instance: Instance) -> bool:
     from gridpact.community.office import is_moving
 
     return instance.node_unit in instance.list_units() and is_moving(instance.folder)
+
+
+def _describe_end_of_move(name: str) -> Iterator[str]:
+    yield "Once all have joined, finish the move and start the web app:"
+    yield f"  gridpact server run {name} community move {name}"
+    yield f"  gridpact server add {name}"
 
 
 def _check_init_options(instance: Instance, options: Sequence[str]) -> None:
@@ -151,6 +155,11 @@ def update_communities() -> Iterator[str]:
     for instance in list_instances():
         try:
             require_units(instance)
+            if _awaits_validator(instance):
+                start_services(instance, filter(is_enabled, [instance.node_unit]))
+                yield f"! {instance.name} is moving, so its backup and check wait for `server add`."
+                yield from _describe_end_of_move(instance.name)
+                continue
             _stop_and_update(instance)
             # A service that the administrator has disabled stays off.
             start_services(instance, filter(is_enabled, instance.list_units()))

@@ -28,6 +28,8 @@ from gridpact.apps.server import (
 from gridpact.apps.server.communities import add_community
 from gridpact.apps.server.instance import Instance, choose_port, list_instances
 from gridpact.apps.server.passphrases import replace_credential
+from gridpact.apps.server.update import update_folder
+from gridpact.apps.server.update_marks import read_failure
 from gridpact.apps.server.users import copy_argument
 from gridpact.apps.server.worker import try_passphrase
 from gridpact.community.office import KEY, MOVE
@@ -207,10 +209,14 @@ def test_the_list_warns_of_another_releases_package(werk, tmp_path, monkeypatch,
     assert len(json.loads(result.stdout)["warnings"]) == count
 
 
-def test_an_unfinished_move_starts_only_the_validator_and_is_not_updated(werk, monkeypatch):
+def begin_move(werk):
     (werk.folder / "node.json").touch()
     (werk.folder / MOVE).mkdir()
     (werk.folder / MOVE / "committed").touch()
+
+
+def test_an_unfinished_move_starts_only_the_validator_and_is_not_updated(werk, monkeypatch):
+    begin_move(werk)
     started = []
     monkeypatch.setattr(communities, "require_units", lambda _: None)
     monkeypatch.setattr(communities, "provide_user", nullcontext)
@@ -218,3 +224,17 @@ def test_an_unfinished_move_starts_only_the_validator_and_is_not_updated(werk, m
     monkeypatch.setattr(communities, "start_services", lambda _, units: started.extend(units))
     assert "the genesis file" in list(add_community("werk", "", [], None, lambda _: b""))
     assert started == [werk.node_unit]
+
+
+@pytest.mark.parametrize("is_enabled", [True, False])
+def test_a_package_update_leaves_an_unfinished_move_its_validator(werk, monkeypatch, is_enabled):
+    begin_move(werk)
+    started = []
+    monkeypatch.setattr(communities, "require_units", lambda _: None)
+    monkeypatch.setattr(communities, "call", lambda *_: "")
+    monkeypatch.setattr(communities, "run_task", lambda *_: update_folder(werk.folder))
+    monkeypatch.setattr(communities, "is_enabled", lambda _: is_enabled)
+    monkeypatch.setattr(communities, "start_services", lambda _, units: started.extend(units))
+    assert list(communities.update_communities())
+    assert not read_failure(werk.folder)
+    assert started == ([werk.node_unit] if is_enabled else [])
