@@ -161,6 +161,8 @@ def _list_due_work(
                 elif (
                     isinstance(step, Request | Job)
                     and step.due_s is not None
+                    # A stepped clock has no tolerance, and its next step begins with this work.
+                    and step.due_s < context.now_s
                     and not was_blocked(step)
                 ):
                     yield OverdueWork(step.what, step.due_s, entry.responsible)

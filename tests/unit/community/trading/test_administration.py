@@ -192,6 +192,10 @@ def test_a_sharing_community_has_no_terms(tmp_path):
     assert "has no market" in reject("terms", new_office(tmp_path).folder)
 
 
+def test_work_that_the_next_step_of_the_clock_begins_with_is_not_overdue(tmp_path):
+    assert "overdue" not in run("community", "status", found(tmp_path).folder)
+
+
 def test_status_says_whose_job_is_overdue(folder):
     run("community", "advance", folder, "2026-11-02T23:00")
     overdue = "2026-11-02 12:00: import the readings of 2026-11-01; responsible: office"
