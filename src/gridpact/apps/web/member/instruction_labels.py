@@ -45,7 +45,11 @@ LABELS = {
     "buy_allowances_below": Label(Message("Buy missing allowances for at most"), "price/kg"),
     "sell_allowances_above": Label(Message("Sell spare allowances for at least"), "price/kg"),
     "annual_kwh": Label(Message("Annual consumption"), "kWh", _UNTIL_READINGS),
-    "plant_kw": Label(Message("Peak power of the solar plant"), "kW", _UNTIL_READINGS),
+    "plant_kw": Label(
+        Message("Power of the plant"),
+        "kW",
+        Message("Until there are readings, forecasts assume that its output follows the sun."),
+    ),
     "contract_percent": Label(
         Message("Share of the forecast to contract"), "%", Message("A shortfall costs damages.")
     ),
