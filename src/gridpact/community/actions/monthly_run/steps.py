@@ -26,9 +26,10 @@ from gridpact.community.billing.run_log import Run, Step, save_run
 from gridpact.community.database.requests import select_requests
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop, list_findings, list_stops
+from gridpact.community.payments.balances import list_items
 from gridpact.community.views.backups.office_copy import UNCONFIRMED, check_target
 from gridpact.core.errors import GridpactError, InputError, Problem
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, join_names
 from gridpact.node.client.outages import OUTAGE_CODES
 
 if TYPE_CHECKING:
@@ -163,9 +164,12 @@ def _write_files(session: Session, run: Run) -> _Result:
         return not plan.preview.left_out, findings
     if plan.preview.batches:
         approved = _list_approved_references(office, run)
-        items = (item for batch in plan.preview.batches for item in batch.items)
-        if any(item.reference not in approved for item in items):
-            text = Message("The bank files would have payments that were not approved.")
+        references = {item.reference for batch in plan.preview.batches for item in batch.items}
+        if unapproved := references - approved:
+            text = Message(
+                "The bank files would have payments that were not approved, for {numbers}.",
+                numbers=join_names([item.valid_number for item in list_items(office, unapproved)]),
+            )
             findings.append(Finding("payments_not_approved", Level.CONFIRM, text))
         if any(finding.level is Level.CONFIRM for finding in findings):
             text = Message("No bank file was written. Check the findings, then create the files.")

@@ -298,6 +298,15 @@ def test_a_resumed_run_neither_sends_nor_debits_a_cancelled_invoice(own, server,
     assert list_amounts(own) == ([] if is_replaced else ["0.96"])
 
 
+def test_a_resumed_run_names_the_payment_that_was_not_approved(own):
+    interrupt(own, "files")
+    do(own, CancelDocument(NUMBERS[0]))
+    do(own, ClosePeriod(JUNE))
+    outcome = steps.take_steps(open_session(own, JULY_3), read_runs(own)[JUNE])
+    (finding,) = (item for item in outcome.findings if item.code == "payments_not_approved")
+    assert (finding.values["numbers"], list_amounts(own)) == (max(list_numbers(own)), [])
+
+
 @pytest.mark.parametrize("is_released", [False, True])
 def test_a_run_waits_for_its_target_and_continues_without_a_pause(
     own, server, tmp_path, is_released
