@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import accumulate
 from random import Random
 
-from tests.support.searches import seeds
+from tests.support.searches import cases
 
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.slots import Register
@@ -129,7 +129,14 @@ def run_reader(path, device, rng):
     return {slot.energy.start_s - START_S: slot.energy for slot in slots}
 
 
-@seeds(12, 500)
+RARE_SEEDS = (
+    20,  # a kill between two topics, just before a frozen value
+    170,  # zeros just after an exchange
+    1272,  # one message between a frozen value and a long dropout
+)
+
+
+@cases("seed", [*range(12), *RARE_SEEDS], sorted(set(range(12, 500)).difference(RARE_SEEDS)))
 def test_energy_is_never_invented_and_measured_slots_are_true(seed, tmp_path):
     rng = Random(seed)
     home = Home(rng)

@@ -126,7 +126,7 @@ class MeterStore:
             text = f"cannot be opened: {error}. Check the disk, or name another file as `keep`."
             raise StoreError(f"{path}: {text}") from error
         self._states = self._load_states()
-        self._written_ms = 0
+        self._written_ms: dict[Register, int] = {}
 
     def _create_tables(self) -> None:
         execute = self._database.execute
@@ -211,8 +211,10 @@ class MeterStore:
             boundaries += [(register, boundary) for boundary in update.boundaries]
             if update.warning:
                 remarks.append((at_ms // MS_PER_S, f"{register.name}: {update.warning}"))
-        if boundaries or remarks or abs(at_ms - self._written_ms) >= WRITE_INTERVAL_MS:
-            self._written_ms = at_ms
+        # With one MQTT topic for each register, the first topic's write lacks the others' values.
+        ages_ms = (abs(at_ms - self._written_ms.get(register, 0)) for register in readings)
+        if boundaries or remarks or max(ages_ms, default=0) >= WRITE_INTERVAL_MS:
+            self._written_ms = {name: state.seen_ms for name, state in self._states.items()}
             return self._write(boundaries, remarks)
         return []
 

@@ -122,6 +122,11 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
     if state.former is not None and _is_return(state, sample, limits):
         return _resume_former(state.former, sample, limits)
     if state.last.at_ms < meter.replaced_ms:
+        # The new meter has just shown this register's value, so a zero means that it is lost again.
+        shown_ms = meter.replaced_ms - MAX_MEASURED_GAP_MS
+        if suspect and suspect.at_ms >= shown_ms and sample.milliwh == 0 < suspect.milliwh:
+            update = _replace_meter(state, suspect, meter.replaced_ms, limits)
+            return update._replace(state=update.state._replace(suspect=sample))
         return _replace_meter(state, sample, meter.replaced_ms, limits)
     if not _can_continue(state, sample, limits):
         return Update(state._replace(suspect=sample))
@@ -176,10 +181,10 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
     load_milliwh = max(0, sample.milliwh - rise.milliwh) * period_ms // next_ms
     is_load = increase <= _get_tolerance(state, rise) + load_milliwh * 3 // 2
     if state.last.at_ms - since_ms <= MAX_MEASURED_GAP_MS or (
-        is_load and period_ms <= _MAX_PERIOD_MS
+        is_load and next_ms <= _MAX_PERIOD_MS
     ):
         update = advance(state, rise, limits)
-    elif is_load:  # An hourly meter's rise can hide a catch-up, so its zeros are only probable.
+    elif is_load:  # A rise over a long interval can hide a catch-up, so the zeros are in doubt.
         update = redistribute(state, since_ms, state.last, limits)
         update = update.then(advance(update.state, rise, limits))
     else:
