@@ -17,7 +17,7 @@ from tests.support.trading_community import admit, call, day, day_file, init, ru
 from tests.support.waiting import HANG_S
 
 from gridpact.community.actions.succession import consortium
-from gridpact.community.actions.succession.switch import STAGING, switch_chain
+from gridpact.community.actions.succession.switch import CONFIRMATION, STAGING, switch_chain
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.errors import GridpactError
 from gridpact.ledger.oversight.pending import list_pending_days
@@ -190,6 +190,7 @@ def check_interrupted_switches(network, copy):
         shutil.rmtree(copy, ignore_errors=True)
         shutil.copytree(network.homes[FOURTH], copy, ignore=shutil.ignore_patterns("*.sock"))
         shutil.copy(network.office / ENDING, copy / STAGING)
+        assert (copy / STAGING / CONFIRMATION).is_file()
         calls = count()
         patches = {name: interrupt(getattr(os, name)) for name in ("rename", "replace", "unlink")}
         with suppress(KeyboardInterrupt), patch.multiple(os, **patches):
@@ -200,6 +201,7 @@ def check_interrupted_switches(network, copy):
             assert view.genesis == Office.open(network.office).genesis
         assert (copy / GENESIS).read_bytes() == (network.office / GENESIS).read_bytes()
         assert (copy / "signer/key-1.json").is_file()
+        assert not (copy / STAGING / CONFIRMATION).exists()
         assert len(list(copy.glob("predecessors/*/ledger.sqlite"))) == 1
     assert limit > 10
 

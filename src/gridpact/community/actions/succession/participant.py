@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from gridpact.community.actions.succession.move import read_old_chain
 from gridpact.community.actions.succession.parts import divide_entries, import_parts
 from gridpact.community.actions.succession.successor import derive_genesis
-from gridpact.community.actions.succession.switch import STAGING
+from gridpact.community.actions.succession.switch import CONFIRMATION, STAGING
 from gridpact.community.office import LEDGER, SETTINGS
 from gridpact.core.codec import decode, encode
 from gridpact.core.errors import GridpactError, InputError, Problem
@@ -58,7 +58,6 @@ SPACE_FACTOR = 4
 """Free space per carried byte, for the import's payloads, its rows and the engine's log."""
 _COMMIT_S = 60
 _PARTS = "import"
-_CONFIRMATION = "confirmation"
 
 _log = get_logger(__name__)
 
@@ -167,7 +166,7 @@ class Participant:
 
     def _prepare(self, view: StoreView, pause: Pause) -> ConfirmMove:
         """Try the successor's folder, store the import, and return the confirmation of both."""
-        path = self._staging / _CONFIRMATION
+        path = self._staging / CONFIRMATION
         # It may have been sent before a crash, so its parts must stay.
         if (
             path.is_file()
@@ -199,7 +198,7 @@ class Participant:
 
     def _fetch_ending(self) -> bool:
         """Store the old chain's last blocks if peers have moved; return whether they have."""
-        if not (self._staging / _CONFIRMATION).is_file():
+        if not (self._staging / CONFIRMATION).is_file():
             return False  # The chain cannot freeze without this validator.
         validator = read_validator_facts(self._home)
         probes = probe_peers(validator).values()

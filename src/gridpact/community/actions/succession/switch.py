@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 STAGING = ".successor"
 """Folder in which a validator prepares its move. It has personal data until the import ends."""
+CONFIRMATION = "confirmation"
 _PREPARED = "prepared"
 _INSTALLING = "installing"
 """The name that the prepared folder gets once the old chain's files are gone."""
@@ -54,6 +55,8 @@ def switch_chain(home: Path) -> None:
             prepared.rename(installing)
             sync_folder(home / STAGING)
         if installing.exists():
+            # The successor's own move may pause at the same height, and needs a new confirmation.
+            (home / STAGING / CONFIRMATION).unlink(missing_ok=True)
             install_home(home, installing)
             if is_moving(home):
                 install_files(home)
