@@ -4,7 +4,7 @@ from fractions import Fraction
 from random import Random
 
 from tests.support.node_runs import HOUR_S, at, count_verdicts
-from tests.support.searches import cases, seeds
+from tests.support.searches import cases
 from tests.support.sepa_office import configure
 from tests.support.trading_community import day, found, run
 
@@ -127,7 +127,8 @@ def test_default_agents_lose_in_no_slot_against_their_own_supplier(tmp_path, mar
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
 
 
-@seeds(1, 8)
+# With seed 4, no seller offers below a block's limit for a whole run, so there is nothing to check.
+@cases("seed", [0], [1, 2, 3, 5, 6, 7, 8])
 def test_a_block_beats_the_supplier_over_its_run_and_makes_nobody_else_lose(tmp_path, seed):
     rng = Random(seed)
     folder = found(tmp_path, "blocks", "--start", DAY, "--term", "wait=2h", table=TABLE).folder

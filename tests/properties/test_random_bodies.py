@@ -22,11 +22,11 @@ from tests.support.searches import seeds
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
 
 from gridpact.core.codec import CodecError, decode, encode
-from gridpact.core.model import AccountMode, BillLine, Phase, Side, Verdict
+from gridpact.core.model import AccountMode, BillLine, Phase, Role, Side, Verdict
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
 from gridpact.ledger.days.balance import find_billing_violations
 from gridpact.ledger.days.types import BillDay, Membership, Participation, SetMembership
-from gridpact.ledger.governance.types import Enact, list_proposals
+from gridpact.ledger.governance.types import Enact, RoleChange, list_proposals
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import PAPER_SCORING, Market
 from gridpact.ledger.rules.terms import ReadingSource
@@ -120,10 +120,16 @@ class RandomBench(TimedBench):
         """Propose and enact each kind of change alone, as one invalid part would hide the rest."""
         for name in ("terms", "roles", "keys", "admit", "remove"):
             part = changes(**{name: getattr(body.changes, name)})
-            proposal = self.write(VALIDATOR, Kind.PROPOSE, replace(body, changes=part))
-            if self.send(proposal) == Verdict.ACCEPTED:
-                number = list_proposals(read(self))[-1].number
-                self.send(self.write(VALIDATOR, Kind.ENACT, Enact(number, part)))
+            self.enact(replace(body, changes=part))
+        # Another party may have taken over, but this test sends the barriers as the operator.
+        if not self.party(OPERATOR).roles & Role.OPERATOR:
+            grant = RoleChange(OPERATOR, int(Role.OPERATOR), 1)
+            self.enact(replace(body, changes=changes(roles=[grant])))
+
+    def enact(self, body):
+        if self.send(self.write(VALIDATOR, Kind.PROPOSE, body)) == Verdict.ACCEPTED:
+            number = list_proposals(read(self))[-1].number
+            self.send(self.write(VALIDATOR, Kind.ENACT, Enact(number, body.changes)))
 
     def draw(self, info, name):
         """Return a value of a type; most values suit the field's name, and the rest are extreme."""
