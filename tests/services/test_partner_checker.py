@@ -28,7 +28,7 @@ def test_a_visitor_tells_a_true_invoice_from_forged_ones(browser, tmp_path):
         page.goto(server.address)
         page.click("main a[href='/check']")
         page.wait_for_selector("#chosen:not(:empty)")
-        page.on("request", lambda request: requests.append(request))
+        page.on("request", lambda request: requests.append((request.url, request.post_data)))
 
         def check(data):
             page.set_input_files("#file", {"name": "x.pdf", "mimeType": "", "buffer": data})
@@ -38,9 +38,9 @@ def test_a_visitor_tells_a_true_invoice_from_forged_ones(browser, tmp_path):
 
         assert check(honest) == ("proved", "")
         assert "Ada Moser" in page.inner_text(".recipient")
-        (sent,) = requests
+        ((url, body),) = requests
         fields = {"ledger", "height", "block_hash", "time_s", "last_day", "bill", "last_line"}
-        assert (sent.post_data, set(parse_qs(urlsplit(sent.url).query))) == (None, fields)
+        assert (body, set(parse_qs(urlsplit(url).query))) == (None, fields)
         assert not page.locator(".set-off").count()
         set_off = re.sub(rb"(<ram:DuePayableAmount>)[^<]+", rb"\g<1>1.23", files[XML])
         assert check(page_with(files | {XML: set_off})) == ("proved", "")
