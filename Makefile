@@ -40,7 +40,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
 	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
-test: .venv/.test         ## the main subjects, in about seven minutes; ARGS="tests/unit/ledger" for a folder instead
+test: .venv/.test         ## the main subjects, in 3 to 8 minutes; ARGS="tests/unit/ledger" for a folder instead
 	$(call RUN_PART,quick) $(ARGS)
 test-services: .venv/.test cometbft ## the tests with real processes and browsers
 	$(PYTEST) -n 2 --part services $(ARGS)

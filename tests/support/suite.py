@@ -73,7 +73,7 @@ QUICK = {
     "the ledger": ("tests/unit/ledger/*", "tests/golden/*"),
     "the commands": ("tests/unit/apps/cli/test_commands.py",),
 }
-"""The files of `make test` by subject, for about seven minutes on two cores. `*` includes `/`."""
+"""The files of `make test` by subject, for a few minutes on two cores. `*` includes `/`."""
 
 LONG = (
     "tests/services/test_faults.py",
