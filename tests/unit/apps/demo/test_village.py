@@ -6,7 +6,7 @@ import asyncio
 import shutil
 import socket
 from collections import Counter
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from itertools import pairwise
 
 import pytest
@@ -201,10 +201,12 @@ def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     # The silent meter delays the others' slots by one.
     live = site.folder.history.read_community_slots(TRADING_DAY)
     assert live[-1].start_s == at(8, 30)
-    asyncio.run(node.run_until(at(27)))
-    # The battery's plan sells stored energy, which following the meter would never do.
-    sales = {(BATTERY, slot.start_s) for slot in list_slots(folder, BATTERY) if slot.sold_wh}
-    devices = list_device_slots(folder, at(8), at(24))
+    asyncio.run(node.run_until(at(29)))
+    # The battery's plan sells stored energy, which following the meter would never do. In the whole
+    # village, all hours of the night have one price, and it sells just before sunrise.
+    night = site.folder.history.read_slots(BATTERY, TRADING_DAY + timedelta(1))
+    sales = {(BATTERY, s.start_s) for s in (*list_slots(folder, BATTERY), *night) if s.sold_wh}
+    devices = list_device_slots(folder, at(8), at(29))
     assert sales & {(f"m{slot.number}", slot.start_s) for slot in devices if slot.battery_wh < 0}
     # The file has settled the day as the devices had shown it, and has the silent meter's values.
     settled = site.folder.history.read_community_slots(TRADING_DAY)
