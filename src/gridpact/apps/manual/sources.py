@@ -9,6 +9,8 @@ from gridpact.core.files import read_text
 
 _PACKAGE = Path(__file__).parents[2]
 _SHIPPED = _PACKAGE / "manual"
+_ROOT_PAGES = ("README.md", "CHANGELOG.md")
+"""Pages in the root of the repository, which a wheel has in the folder of the other pages."""
 _SUFFIXES = {".md", ".png", ".svg"}
 _COMMENT = re.compile(r"^<!-- .* -->\n+", re.MULTILINE)
 RENAMED_PAGES = {
@@ -34,23 +36,26 @@ RENAMED_PAGES = {
     "start-research": "first-market",
     "start-validators": "first-validators",
 }
-"""Current page names by the topic names of earlier releases, which keep working."""
+"""Current page names by the topic names of earlier releases, which keep working.
+
+A name is looked up once, so a target must be a page and not another former name.
+"""
 
 
 def manual_pages() -> dict[str, Path]:
     """Return all pages and images by repository path, which is how they link to each other.
 
-    These are README.md, everything in docs, and the consensus protocol descriptions.
+    These are the README, the changelog, everything in docs, and the descriptions of the protocols.
     """
     checkout = _PACKAGE.parents[1]
-    docs, readme = checkout / "docs", checkout / "README.md"
-    if _SHIPPED.is_dir():
-        docs, readme = _SHIPPED, _SHIPPED / "README.md"
-    files = sorted(path for path in docs.rglob("*") if path.suffix in _SUFFIXES)
+    root, docs = (_SHIPPED, _SHIPPED) if _SHIPPED.is_dir() else (checkout, checkout / "docs")
+    root_pages = {name: root / name for name in _ROOT_PAGES}
+    files = {path for path in docs.rglob("*") if path.suffix in _SUFFIXES}
+    files -= set(root_pages.values())
     protocols = sorted((_PACKAGE / "consensus").rglob("PROTOCOL.md"))
     return {
-        "README.md": readme,
-        **{f"docs/{path.relative_to(docs).as_posix()}": path for path in files if path != readme},
+        **root_pages,
+        **{f"docs/{path.relative_to(docs).as_posix()}": path for path in sorted(files)},
         **{f"src/gridpact/{path.relative_to(_PACKAGE).as_posix()}": path for path in protocols},
     }
 

@@ -1,6 +1,8 @@
 """Reading the manual from the command line, and writing it for a browser."""
 
+import shutil
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -10,6 +12,7 @@ from typer.testing import CliRunner
 import gridpact
 from gridpact.apps.cli import app
 from gridpact.apps.manual.site import site_of
+from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages
 from gridpact.core.output_files import FILE_LIST
 
 
@@ -52,23 +55,48 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path, monkeypat
 
 
 RELEASED_TOPICS = """
-agents allowances architecture backups bank-statements bilateral bilateral-contracts block-orders
-blocks bookings bookkeeping byzantine-study carbon certificates chains child-chains closing
-cometbft commands community community-folder community-json community-settings comparing
-contracts-and-requests contracts-austria contracts-germany country demo-day direct-debits dispatch
-documents elections energy-requests ethereum extending extending-protocols fault-tolerance faults
-file-limits first-consortium first-invoices first-market first-steps-for-members first-trades
-first-validators glossary governance grid home-automation how-it-works http-api index installation
-invoices learning ledger-folder live market-studies market-terms markets member-client
-member-table members meter meter-files meter-formats meter-settings microgrid-study microgrids
-moving national-scale neighbour-contracts network operating orders-csv outsourcing papers payments
-personal-data preferences preview prices python python-api python-invoices python-payments quorums
-readings readme real-settlement requests research results routing runbook running-a-node scenario
-scores security serving setup-in-the-browser sharing simulate-meter-files simulator sources speed
-standing-instructions start-community start-member start-research start-validators sweep trading
-trading-agent transactions translating troubleshooting upgrading validator-folder validators
-history qr-bill
+accountant accounts aeps22 agents allowances approvals architecture backups bank-statements
+bilateral bilateral-contracts block-orders blocks bookings bookkeeping byzantine-study carbon
+carbon-allowances certificates cesdt23 chains change-requests changelog child-chains closing
+cometbft commands community community-folder community-json community-page community-settings
+comparing contents contract-law contracts-and-requests contracts-austria contracts-germany
+corrections country demo-day devices direct-debits dispatch documents dynamic-prices eda elections
+energy-requests ethereum extending extending-protocols fault-tolerance faults file-limits findings
+first-consortium first-invoices first-market first-steps-for-members first-trades first-validators
+flexible-street formats glossary going-live governance green-certificates grid grid-charges
+grid-limits grid-operators history home-automation how-it-works http-api index installation
+investment invoices keys learning ledger-folder live logins mailbox market-page market-studies
+market-terms markets member-client member-table members meter meter-files meter-formats
+meter-settings microgrid-study microgrids monthly-run moving national-scale neighbour-contracts
+network office-loss old-backups operating operator-messages orders-csv output-files outsourcing
+papers payments personal-data preferences preview prices public-interface python python-actions
+python-api python-community python-invoices python-payments qr-bill quorums readings readme
+real-settlement requests research results routing runbook running-a-node savings scenario scores
+security server serving setup-in-the-browser sharing simulate-meter-files simulator sources speed
+standing standing-instructions start-community start-member start-research start-validators sun23
+sweep switching switzerland tax-profile testing trading trading-agent transactions translating
+troubleshooting unrecorded-entries upgrading validator-folder validators vat wang24 witness xiong23
 """
+
+
+def test_every_topic_is_recorded_as_released():
+    """A new page enters the list at once, so that a later move cannot lose its topic."""
+    listed = {line.split()[0] for line in call("manual").out.splitlines()}
+    assert (listed | set(RENAMED_PAGES)) - set(RELEASED_TOPICS.split()) == set()
+
+
+def test_an_installed_manual_has_each_page_of_the_checkout_once(tmp_path, monkeypatch):
+    checkout = {source: path.read_bytes() for source, path in manual_pages().items()}
+    root = Path(__file__).parents[4]
+    project = tomllib.loads((root / "pyproject.toml").read_text("utf-8"))
+    included = project["tool"]["hatch"]["build"]["targets"]["wheel"]["force-include"]
+    for source, target in included.items():
+        copy = shutil.copytree if (root / source).is_dir() else shutil.copy
+        copy(root / source, tmp_path / target)
+    monkeypatch.setattr("gridpact.apps.manual.sources._SHIPPED", tmp_path / "gridpact/manual")
+    installed = manual_pages()
+    assert installed["CHANGELOG.md"].is_relative_to(tmp_path)
+    assert {source: path.read_bytes() for source, path in installed.items()} == checkout
 
 
 def test_released_topics_keep_working():
