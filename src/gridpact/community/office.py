@@ -29,7 +29,7 @@ from gridpact.community.database.ledger_bills import LedgerBills
 from gridpact.community.database.pseudonyms import Pseudonyms, read_pseudonyms
 from gridpact.community.findings import build_stop
 from gridpact.community.ledger.cache import LedgerCache
-from gridpact.community.ledger.own_prices import UnapprovedPrices, list_unapproved_prices
+from gridpact.community.ledger.individual_prices import UnapprovedPrices, list_unapproved_prices
 from gridpact.community.ledger.state import IndexedView, LedgerState
 from gridpact.community.ledger.witness_rules import (
     find_keyless_witness,

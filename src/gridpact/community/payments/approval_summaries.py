@@ -7,7 +7,7 @@ from datetime import UTC, datetime, tzinfo
 from typing import TYPE_CHECKING, Literal
 from zoneinfo import ZoneInfo
 
-from gridpact.community.ledger.own_prices import describe_changes
+from gridpact.community.ledger.individual_prices import describe_changes
 from gridpact.core.text.translation import Message, Money
 from gridpact.ledger.limits.approvals import count_missing_approvals, is_rejected, list_approvers
 from gridpact.ledger.limits.explanation import MANUAL_S

@@ -6,7 +6,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from gridpact.community.findings import Finding, Level, build_stop, list_findings
-from gridpact.community.ledger.own_prices import MARGIN_S
+from gridpact.community.ledger.individual_prices import MARGIN_S
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import Task
 from gridpact.community.payments.approval_summaries import describe_booking

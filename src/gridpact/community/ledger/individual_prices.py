@@ -1,4 +1,4 @@
-"""The own prices that an office wants on settled days, and the partners' approval of them."""
+"""Individual prices that an office wants on settled days, and the partners' approval of them."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ MARGIN_S = 3600
 
 
 class UnapprovedPrices(NamedTuple):
-    """A member's other own prices on settled days, which lack an approval."""
+    """A member's changed individual prices on settled days, which lack an approval."""
 
     member: str
     name: str
@@ -98,7 +98,7 @@ def _extend_changes(
 
 
 def describe_changes(name: str, changes: Sequence[PriceChange]) -> Message:
-    """Describe a member's other own prices on settled days, without a full stop."""
+    """Describe a member's changed individual prices on settled days, without a full stop."""
     parts = []
     for item in changes:
         prices = item.old_micro_per_kwh, item.new_micro_per_kwh
