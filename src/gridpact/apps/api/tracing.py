@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property
@@ -193,6 +194,8 @@ def _series(
         hours,
     )
     over_time = None if imports is None else read_intensity_series(Path(imports))
+    for remark in over_time.remarks if over_time else ():
+        warnings.warn(str(remark), stacklevel=3)
     named = t_per_mwh if isinstance(t_per_mwh, Mapping) else {}
     intensities = Intensities({key: _factor(key, value) for key, value in named.items()}, over_time)
     if not isinstance(flow, SolvedFlow):

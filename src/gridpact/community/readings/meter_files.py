@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from contextlib import suppress
 from dataclasses import replace
+from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -15,6 +17,7 @@ from gridpact.community.readings.operator_report import describe_excess, map_rep
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Energy, Message
+from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.detection.vocabulary import id_of, owner_in
 from gridpact.energy.metering.double_counts import describe_double_count, is_same_curve
 from gridpact.energy.metering.profile import Role
@@ -107,6 +110,19 @@ def read_member_readings(
     warnings += [item.unit_warning for item in data.formats if item.unit_warning]
     warnings += data.warnings
     return MeterFiles(readings, data.formats, notes, warnings, absent)
+
+
+def names_member(path: Path, members: Sequence[Member], options: ReadOptions) -> bool:
+    """Tell whether a file names a member's meter, even if its readings are faulty or ambiguous."""
+    finder = PointFinder(members)
+    with suppress(InputError):
+        data = read_meter_files([path], replace(options, meter_of=finder.identify_column))
+        return any(map(finder.find_holdings, data.series))
+    texts = {path.stem, *options.settings.values()}
+    with suppress(InputError):
+        for table in open_meter_tables(path, None):
+            texts.update(table.preamble, table.header, chain.from_iterable(table.sample))
+    return any(map(finder.identify_column, texts))
 
 
 def _assign_series(

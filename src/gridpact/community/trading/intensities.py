@@ -10,14 +10,14 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 from unicodedata import normalize
 
-from gridpact.community.findings import Finding, Level, build_stop
+from gridpact.community.findings import Finding, Level, build_stop, list_findings
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.import_log import hash_file
 from gridpact.community.trading.fuels import find_first_open_day, require_carbon_rules
-from gridpact.core.errors import Problem
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import DayRange, Message, join_messages, verbatim
-from gridpact.energy.carbon.io.intensity_series import is_intensity_series, read_intensity_series
+from gridpact.energy.carbon.io.intensity_series import read_intensity_series
 from gridpact.energy.tables.calendar import days_between, midnight_s
 from gridpact.ledger.carbon.intensities import Intensities, SetIntensities, get_intensities
 from gridpact.ledger.rules.transactions import Kind
@@ -36,8 +36,6 @@ _SPANS_MAX = 5
 _SOURCE_MAX = 60
 _STEP_MIN_S = 300
 """Shorter slots share a value, because a day of them would not fit in one transaction."""
-_SERIES_BYTES_MAX = 2_000_000
-"""Size up to which a community without carbon looks for a series, only to explain its refusal."""
 
 
 class IntensityImport(NamedTuple):
@@ -65,13 +63,20 @@ class _SlotCounts:
     """The days before the market or too far ahead, whose slots are not counted."""
 
 
-def is_series_file(office: Office, path: Path) -> bool:
-    """Tell whether a table is a series of intensities, and so has no readings."""
-    if not path.is_file():
-        return False
-    # The test opens the table, which takes long for a grid operator's large workbook.
-    is_worthwhile = office.market.carbon is not None or path.stat().st_size <= _SERIES_BYTES_MAX
-    return is_worthwhile and is_intensity_series(path)
+def read_series(path: Path) -> IntensitySeries:
+    """Read a file that has no readings of a member as a series of intensities.
+
+    Raises:
+        InputError: it is no such series either.
+    """
+    try:
+        return read_intensity_series(path)
+    except InputError as error:
+        text = Message(
+            "is neither a meter file that names a member's meter, nor a valid series of carbon "
+            "intensities"
+        )
+        raise InputError([Problem(path.name, text), *error.problems]) from None
 
 
 def plan_intensities(office: Office, paths: Sequence[Path]) -> IntensityImport:
@@ -90,7 +95,7 @@ def plan_intensities(office: Office, paths: Sequence[Path]) -> IntensityImport:
             )
             raise build_stop("carbon_not_kept", [Problem(path.name, text)])
         require_carbon_rules(office, path.name)
-        series = read_intensity_series(path)
+        series = read_series(path)
         slots = _add_series(office, path, series, planned)
         findings += (
             replace(item, message=join_messages(": ", verbatim(path.name), item.message))
@@ -223,6 +228,7 @@ def _describe_rows(series: IntensitySeries) -> Iterator[Finding]:
         yield Finding("intensities_faulty", Level.WARNING, text)
     for choice in series.notes.choices:
         yield Finding("intensities_read", Level.NOTE, verbatim(choice))
+    yield from list_findings("intensities_life_cycle", Level.NOTE, series.remarks)
 
 
 def _name_days(counts: Counter[date]) -> Message:

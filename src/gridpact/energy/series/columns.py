@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 OPEN_METEO = re.compile("(?i)utc.offset.seconds")
 """The mark of Open-Meteo above a table."""
-_JSON_TABLES = ("data", "records", "hourly", "tmy_hourly", "minutely_15", "daily")
+_JSON_TABLES = ("data", "records", "history", "hourly", "tmy_hourly", "minutely_15", "daily")
 _FAULTS_SHOWN = 5
 _COLUMNS_READ = 20
 """Number of leading columns that are read beside the known ones."""
@@ -188,7 +188,7 @@ def _clean(column: pl.Series) -> list[str]:
 
 
 def _read_json(name: str, text: str) -> Columns:
-    """Read parallel lists (Energy-Charts, Open-Meteo) or a list of records (aWATTar, PVGIS)."""
+    """Read parallel lists (Energy-Charts, Open-Meteo) or a list of records (aWATTar and others)."""
     try:
         # Numbers stay text, so that no digit passes through a float.
         content = json.loads(text, parse_float=str, parse_int=str, parse_constant=str)

@@ -4,6 +4,7 @@ import hashlib
 import json
 from datetime import UTC, datetime, timedelta
 
+import pytest
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.trading_community import day, found, init, run
 from tests.unit.apps.cli.small_run import call
@@ -79,6 +80,81 @@ def test_an_upload_fits_a_long_day_of_short_slots_in_one_transaction(tmp_path):
     with clicking(folder) as client:
         press(client, send_files(client, "/office/readings", path), "Import intensities")
     assert read_day(folder, -6).mg_per_kwh == [(step // 12 + 1) * 1000 for step in range(300)]
+
+
+def write_hours(path, header, row):
+    """Write a table with a row for each hour of day 1, in which {} stands for the start."""
+    starts = ((MIDNIGHT + timedelta(hours=hour)).isoformat() for hour in range(24))
+    path.parent.mkdir(exist_ok=True)
+    path.write_text("\n".join([header, *map(row.format, starts)]) + "\n", "utf-8")
+    return path
+
+
+def write_national(folder):
+    header = "Area;Time;Load (MW);Pumping (MW);CO2 (g/kWh)"
+    return write_hours(folder / "national.csv", header, "France;{};60000;-40;70")
+
+
+def write_history(folder):
+    records = [
+        {
+            "carbonIntensity": 70,
+            "datetime": f"{MIDNIGHT + timedelta(hours=hour):%Y-%m-%dT%H:%M}:00.000Z",
+            "emissionFactorType": "lifecycle",
+        }
+        for hour in range(24)
+    ]
+    folder.mkdir(exist_ok=True)
+    (folder / "history.json").write_text(json.dumps({"zone": "AT", "history": records}), "utf-8")
+    return folder / "history.json"
+
+
+@pytest.mark.parametrize("write", [write_national, write_history])
+@pytest.mark.parametrize("route", ["command", "inbox", "page"])
+def test_a_file_that_names_no_members_meter_is_a_series(tmp_path, write, route):
+    folder = found(tmp_path, "auction", "--carbon", "300").folder
+    expected = {"taken": 24} | ({"life_cycle": None} if write is write_history else {})
+    if route == "command":
+        assert count_slots("import", folder, write(tmp_path), "--strict") == expected
+    elif route == "inbox":
+        write(folder / "inbox")
+        assert count_slots("inbox", folder, "--min-age", 0) == expected
+    else:
+        with clicking(folder) as client:
+            page = send_files(client, "/office/readings", write(tmp_path))
+            press(client, page, "Import intensities")
+    assert read_day(folder, 1).mg_per_kwh == [70_000] * 24
+
+
+def test_a_members_file_with_intensities_stays_a_meter_file(tmp_path):
+    folder = found(tmp_path, "auction", "--carbon", "300").folder
+    run("community", "advance", folder, day(2))
+    header = "meter,start,import_wh,CO2 (g/kWh)"
+    faulty = write_hours(tmp_path / "a.csv", header, ADA + ",{},-500,400")
+    assert call("community", "import", folder, faulty).code == 2
+    assert read_day(folder, 1) is None
+    valid = write_hours(tmp_path / "a.csv", header, ADA + ",{},500,400")
+    report = run("community", "import", folder, valid, write_national(tmp_path), "--json")
+    assert json.loads(report)["consumption_wh"] == 24 * 500
+    assert read_day(folder, 1).mg_per_kwh == [70_000] * 24
+
+
+@pytest.mark.parametrize(
+    ("header", "row", "is_neither"),
+    [
+        ("start,intensity", "{},400", True),
+        ("start,value", "01/11/2026 {0[11]}{0[12]}:00,400", True),  # The reader has a question.
+        ("meter,start,import_wh", "stranger,{},400", True),
+        ("Area,Time,Load (MW),CO2 (g/kWh)", "France,{},60000,0.07", True),
+        ("meter,start,import_wh", ADA + ",{},-400", False),
+    ],
+)
+def test_a_file_of_neither_kind_is_rejected_as_both(tmp_path, header, row, is_neither):
+    folder = found(tmp_path, "auction", "--carbon", "300").folder
+    nonce = Office.open(folder).nonce
+    done = call("community", "import", folder, write_hours(tmp_path / "a.csv", header, row))
+    assert (done.code, Office.open(folder).nonce) == (2, nonce)
+    assert ("meter" in done.err and "intensities" in done.err) == is_neither
 
 
 def test_a_community_without_carbon_rejects_a_series(tmp_path):

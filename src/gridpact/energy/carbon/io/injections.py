@@ -6,6 +6,7 @@ without a row in a snapshot has no load. A snapshot with a faulty power is skipp
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -131,12 +132,25 @@ def read_injections(path: Path, buses: Sequence[Bus]) -> Injections:
 
 
 def index_buses(buses: Sequence[Bus]) -> dict[str, list[int]]:
-    """Return the indices of the buses by id and by name. An id wins over another bus's name."""
+    """Return the indices of the buses by id, by name and by the number in an id such as `bus-7`.
+
+    An id wins over another bus's name.
+    """
     named = defaultdict(list)
     for index, bus in enumerate(buses):
         if bus.name:
             named[_normalise(bus.name)].append(index)
-    return {**named, **{bus.bus_id: [index] for index, bus in enumerate(buses)}}
+    known = {**named, **{bus.bus_id: [index] for index, bus in enumerate(buses)}}
+    numbered = {
+        number[1] + decimals: [index]
+        for index, bus in enumerate(buses)
+        if (number := re.fullmatch(r"bus-(\d+)", bus.bus_id))
+        for decimals in ("", ".0")  # pandas writes 7.0 in a column that has an empty cell.
+    }
+    # pandapower's IEEE cases name their buses from 1, but number them from 0. A table that is read
+    # partly by names and partly by numbers would put loads at the wrong buses.
+    is_ambiguous = any(known.get(key, indices) != indices for key, indices in numbered.items())
+    return known if is_ambiguous else known | numbered
 
 
 def describe_slots(starts_s: IntArray) -> str:

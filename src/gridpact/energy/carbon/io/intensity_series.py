@@ -1,13 +1,13 @@
 """Reader for a published time series of carbon intensity, whose header states the unit.
 
-It reads a station's file, a national series such as that of Electricity Maps, and
+It reads a station's file, a national series such as the CSV and JSON files of Electricity Maps, and
 `start,mg_per_kwh`. A missing or faulty row leaves a gap, which is never interpolated.
 """
 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from typing import TYPE_CHECKING
 from unicodedata import normalize
@@ -22,7 +22,7 @@ from gridpact.energy.tables.fixed_point import ONE, decimal_point, parse_number
 from gridpact.energy.tables.timestamps import looks_like_a_time, looks_like_numeric_time
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from gridpact.core.model.carbon import FloatArray, IntArray
@@ -47,6 +47,9 @@ _UNIT = re.compile(
 _READING_UNIT = re.compile(r"(?<![a-z/])(?<!per )[km]?wh?\b")
 _PREFERRED = ("incoming", "direct", "direkt", "actual")
 """Words that select one of several columns. Tracing counts direct emissions, not the life cycle."""
+_LIFE_CYCLE = re.compile(r"life.?cycle|\blca\b|lebenszyklus")
+_MAPS_TIME, _MAPS_VALUE, _MAPS_KIND = "datetime", "carbonIntensity", "emissionFactorType"
+"""Keys in the JSON of Electricity Maps, whose values are in g/kWh without saying so."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +63,8 @@ class IntensitySeries:
     mg_per_kwh: IntArray
     notes: FileNotes
     """The reader's choices, and the faulty rows that it skipped."""
+    remarks: tuple[Problem, ...] = ()
+    """Reasons why the values may not suit the tracing."""
 
     def list_means(
         self, starts_s: Sequence[int], lengths_s: Sequence[int] | int
@@ -111,21 +116,29 @@ class IntensitySeries:
         return Problem(self.file, message + cause)
 
 
-def is_intensity_series(path: Path) -> bool:
-    """Tell from a table's first rows whether it is a series of intensities; False if unreadable."""
+def is_intensity_series(path: Path, has_readings: Callable[[], bool] = lambda: True) -> bool:
+    """Tell whether a file is a series of intensities; False if it is unreadable.
+
+    Args:
+        has_readings: decides on a file that has intensities, but is not a plain table of them.
+    """
     from gridpact.energy.tables.reader import open_table
 
     try:
         table = open_table(path)
     except InputError:
-        return False
+        return _has_intensities(path) and not has_readings()  # JSON is no table.
     labels = [_label(name, table.units) for name in table.header]
     others = [label for label in labels if not _UNIT.search(label)]
-    # A meter's export may state an intensity beside its readings.
-    if len(others) == len(labels) or any(map(_READING_UNIT.search, others)):
+    if len(others) == len(labels):
         return False
+    # A meter's export may state an intensity beside its readings.
+    has_energy = any(map(_READING_UNIT.search, others))
     # A member table has a column of intensities and dates too, but its rows start with a name.
-    return any(looks_like_a_time(row[0]) or looks_like_numeric_time(row[0]) for row in table.sample)
+    starts_with_time = any(
+        looks_like_a_time(row[0]) or looks_like_numeric_time(row[0]) for row in table.sample
+    )
+    return (starts_with_time and not has_energy) or not has_readings()
 
 
 def read_intensity_series(path: Path, *, checks_unit: bool = True) -> IntensitySeries:
@@ -137,10 +150,9 @@ def read_intensity_series(path: Path, *, checks_unit: bool = True) -> IntensityS
     Raises:
         InputError: the file is unreadable, does not state its unit or time zone, or has no values.
     """
-    from gridpact.energy.series.columns import read_columns
     from gridpact.energy.series.times import find_usual_step_s, read_starts
 
-    columns = read_columns(path, known=(OWN_COLUMN,), last_required=OWN_COLUMN)
+    columns = _read_columns(path)
     name, mg_per_unit = _choose_column(columns)
     starts_s, ends_s = read_starts(columns, name)
     values = _read_values(columns, name, mg_per_unit, starts_s)
@@ -164,9 +176,40 @@ def read_intensity_series(path: Path, *, checks_unit: bool = True) -> IntensityS
     has_value = np.isin(all_starts, list(values))
     mg_per_kwh = np.array([values[time_s] for time_s in sorted(values)])
     notes = columns.build_notes(starts_s)
+    remarks = tuple(_describe_life_cycle(columns, name))
     return IntensitySeries(
-        columns.file, all_starts[has_value], all_ends[has_value], mg_per_kwh, notes
+        columns.file, all_starts[has_value], all_ends[has_value], mg_per_kwh, notes, remarks
     )
+
+
+def _read_columns(path: Path) -> Columns:
+    from gridpact.energy.series.columns import read_columns
+
+    columns = read_columns(path, known=(OWN_COLUMN,), last_required=OWN_COLUMN)
+    if not {_MAPS_TIME, _MAPS_VALUE} <= columns.cells.keys():
+        return columns
+    # The records also have the times at which they were created and updated.
+    keys = (_MAPS_TIME, _MAPS_VALUE, _MAPS_KIND)
+    cells = {key: columns.cells[key] for key in keys if key in columns.cells}
+    return replace(columns, cells=cells, units={_MAPS_VALUE: "g/kWh"} | columns.units)
+
+
+def _has_intensities(path: Path) -> bool:
+    try:
+        _choose_column(_read_columns(path))
+    except InputError:
+        return False
+    return True
+
+
+def _describe_life_cycle(columns: Columns, name: str) -> Iterator[Problem]:
+    kinds = [_label(name, columns.units), *set(columns.cells.get(_MAPS_KIND, ()))]
+    if any(map(_LIFE_CYCLE.search, kinds)):
+        text = Message(
+            "has life-cycle intensities, while gridpact's factors for local plants count only "
+            "direct emissions; to compare like with like, download the direct intensities"
+        )
+        yield Problem(columns.file, text)
 
 
 def _label(name: str, units: Mapping[str, str]) -> str:
@@ -195,7 +238,9 @@ def _choose_column(columns: Columns) -> tuple[str, Fraction]:
             columns=", ".join(map(shown, names)),
         )
         raise InputError([Problem(columns.file, message)])
-    if len(units) > 1:
+    if any(_READING_UNIT.search(labels[name]) for name in labels.keys() - units.keys()):
+        columns.choices.append(f"only the intensities in {shown(names[0])} are used, no readings")
+    elif len(units) > 1:
         columns.choices.append(f"the intensities are in the column {shown(names[0])}")
     mass, energy = units[names[0]].groups()
     return names[0], Fraction(_MG_PER_MASS[mass]) / _KWH_PER_ENERGY[energy]

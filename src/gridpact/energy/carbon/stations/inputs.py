@@ -67,7 +67,11 @@ def load_inputs(
     region = read_region(stations, load_network(network, Path()), factors)
     _check_factor_names(region, factors)
     meters = read_meters(options.injections, region, settings)
-    notes = [*meters.notes, *_list_assumed_plants(region, meters, factors)]
+    notes = [
+        *meters.notes,
+        *_describe_plants(region),
+        *_list_assumed_plants(region, meters, factors),
+    ]
     notes += [f"left out: {element}" for element in region.network.unsupported]
     series = np.full(len(meters.starts_s), factors.get(IMPORT, np.nan))
     if imports is not None:
@@ -75,7 +79,7 @@ def load_inputs(
         series = published.t_per_mwh(meters.starts_s.tolist(), meters.slot_s)
         if np.isnan(series).all():
             raise InputError([published.explain_gap(int(meters.starts_s[0]))])
-        notes += published.notes.choices
+        notes += [*published.notes.choices, *map(str, published.remarks)]
         if faults := published.notes.faults:
             notes.append(f"skipped {counted(len(faults), 'faulty row')}, first {faults[0][1]}")
     grids = region.network.external_grids
@@ -120,6 +124,19 @@ def _check_factor_names(region: Region, factors: Mapping[str, float]) -> None:
     ]
     if problems:
         raise InputError(problems)
+
+
+def _describe_plants(region: Region) -> Iterator[str]:
+    """Name every plant, because a station whose `annual_mwh` was forgotten looks like one."""
+    plants = [station for station in region.stations if station.is_plant]
+    if stated := [plant.name for plant in plants if plant.technology]:
+        yield f"plants, which have no annual_mwh and get no file: {', '.join(stated)}"
+    for plant in plants:
+        if not plant.technology:
+            yield (
+                f"{plant.name} has no annual_mwh, so it counts as a solar plant and gets no file; "
+                "give its annual_mwh if it is a station, or else its technology"
+            )
 
 
 def _list_assumed_plants(

@@ -13,6 +13,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.units import W_PER_KW, W_PER_MW
 from gridpact.energy.carbon import FACTORS
+from gridpact.energy.carbon.io.injections import index_buses
 from gridpact.energy.grid.topology import topology_of
 from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.problems import ProblemLog
@@ -143,9 +144,7 @@ class _RowReader:
         self._network, self._factors, self._decimal, self._log = network, factors, decimal, log
         self._topology = topology_of(network)
         self._ids = {bus.bus_id: index for index, bus in enumerate(network.buses)}
-        self._named: dict[str, list[int]] = defaultdict(list)
-        for index, bus in enumerate(network.buses):
-            self._named[normalize("NFC", " ".join(bus.name.split()))].append(index)
+        self._buses = index_buses(network.buses)
         self._roots: list[int] = []
         """The topology's label of each island that has a station."""
         self._transformers: dict[int, list[str]] = defaultdict(list)
@@ -209,9 +208,9 @@ class _RowReader:
         return (grid.external_grid_id,)
 
     def _find_bus(self, line: int, bus: str) -> int | None:
-        matching = [self._ids[bus]] if bus in self._ids else self._named.get(bus, [])
+        matching = self._buses.get(bus, [])
         if not matching:
-            hint = closest(bus, [*self._ids, *self._named]) or "; give its id or its name"
+            hint = closest(bus, self._buses) or "; give its id or its name"
             self._log.note(line, f"bus {shown(bus)} is not in the network{hint}")
         elif len(matching) > 1:
             ids = ", ".join(self._network.buses[index].bus_id for index in matching[:5])

@@ -23,6 +23,7 @@ from tests.support.operator_region import (
 )
 from tests.unit.apps.cli.small_run import call
 
+import gridpact
 from gridpact.energy.carbon.stations import tracing
 
 CONSTANT = ("--factor", "import=0.4")
@@ -337,11 +338,35 @@ def test_a_pandapower_file_names_its_buses_and_its_external_grid(folder):
     net = {"_class": "pandapowerNet", "_object": frames | {"version": "3.0.0"}}
     (folder / "net.json").write_text(json.dumps({"_module": "pandapower.auxiliary", **net}))
     write_meters(folder, [(500,)] * 2, ["110 kV"])
-    for bus, code in (("Kabel", 2), ("bus-3", 0)):
+    for bus, code in (("Kabel", 2), ("4", 2), ("bus-3", 0), ("3", 0), ("3.0", 0)):
         rows = [("a", "St. Anna", 1000, "", ""), ("b", bus, 1000, "", "")]
         write_table(folder / "stations.csv", STATIONS.partition("\n")[0], rows)
         assert run(folder, *CONSTANT, network="net.json").code == code
     assert read_values(folder, "b") == [(400, 400)] * 2
+
+
+@pytest.mark.parametrize("cells", [",200,", "0,200,", ",200,pv-rooftop"])
+def test_a_row_without_yearly_consumption_is_named_as_a_plant(folder, cells):
+    assert not any("anger" in note for note in trace(folder, *CONSTANT)["notes"])
+    edit_stations(folder, "3000,200,", cells)
+    report = trace(folder, *CONSTANT)
+    assert [station["station"] for station in report["stations"]] == ["kirchweg", "schule"]
+    assert any("anger" in note for note in report["notes"])
+
+
+def test_life_cycle_intensities_get_a_remark_in_every_kind_of_trace(folder):
+    rows = [(format_start(slot), 400) for slot in range(7)]
+    write_table(folder / "lca.csv", "start,CO2 (LCA) g/kWh", rows)
+    assert any("lca.csv" in note for note in trace(folder, "--imports", "lca.csv")["notes"])
+    write_table(folder / "loads.csv", "start,bus,load_mw", [(format_start(0), "anger", 1)])
+    options = ("--injections", "loads.csv", "--imports", "lca.csv", "--json")
+    done = call("market", "trace", "csv:grid", *options, cwd=folder)
+    assert (done.code, "lca.csv" in done.err) == (0, True)
+    assert json.loads(done.out)
+    with pytest.warns(UserWarning, match="lca.csv"):
+        gridpact.trace(
+            f"csv:{folder / 'grid'}", injections=folder / "loads.csv", imports=folder / "lca.csv"
+        )
 
 
 def test_settings_need_stations(folder):

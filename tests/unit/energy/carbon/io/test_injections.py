@@ -38,6 +38,27 @@ def file(folder: Path, text: str = TEXT) -> Path:
     return path
 
 
+@pytest.mark.parametrize(
+    ("names", "cell", "index"),
+    [
+        (("Werk", "Anger"), "1", 1),
+        (("0", "1"), "1", 1),
+        (("1", "2"), "1", 0),
+        (("1", "2"), "0", None),
+    ],
+)
+def test_pandapowers_numbers_count_unless_names_contradict_them(
+    tmp_path: Path, names: tuple[str, str], cell: str, index: int | None
+) -> None:
+    buses = [Bus(f"bus-{number}", name, 0.4, True) for number, name in enumerate(names)]
+    path = file(tmp_path, f"start,bus,load_mw\n2024-06-01T12:00:00Z,{cell},1\n")
+    if index is None:
+        with pytest.raises(InputError):
+            read_injections(path, buses)
+    else:
+        assert read_injections(path, buses).bus.tolist() == [index]
+
+
 def test_a_file_as_documented(tmp_path: Path) -> None:
     loaded = read_injections(file(tmp_path), BUSES)
     assert loaded.step_s == 3600

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
@@ -52,6 +53,41 @@ def test_layouts_give_the_same_series(
     assert is_intensity_series(path)
     means = read_intensity_series(path).list_means([FIRST_S - 1, *HOURS_S, HOURS_S[2] + 1], HOUR)
     assert means == [None, 400_000, 300_000, 200_000, None]
+
+
+@pytest.mark.parametrize("key", ["history", "data"])
+@pytest.mark.parametrize("kind", ["direct", "lifecycle"])
+def test_the_json_of_electricity_maps_is_in_grams(tmp_path: Path, key: str, kind: str) -> None:
+    records = [
+        {
+            "updatedAt": "2024-10-28T00:50:00.000Z",
+            "carbonIntensity": grams,
+            "datetime": f"2024-10-27T0{hour}:00:00.000Z",
+            "emissionFactorType": kind,
+            "isEstimated": False,
+        }
+        for hour, grams in enumerate((400, None, 200.5))
+    ]
+    path = tmp_path / "recent.json"
+    path.write_text(json.dumps({"zone": "AT", key: records}), encoding="utf-8")
+    series = read_intensity_series(path)
+    assert series.list_means(HOURS_S, HOUR) == [400_000, None, 200_500]
+    assert len(series.remarks) == (kind == "lifecycle")
+
+
+@pytest.mark.parametrize(
+    ("header", "row", "count"),
+    [
+        (NATIONAL, ",DE,450,400,61", 0),
+        ("Datetime (UTC),Carbon Intensity gCO₂eq/kWh (LCA)", ",450", 1),
+        ("Datetime (UTC),Carbon intensity gCO₂eq/kWh (Life cycle)", ",450", 1),
+    ],
+)
+def test_a_life_cycle_column_gets_a_remark_if_it_is_used(
+    tmp_path: Path, header: str, row: str, count: int
+) -> None:
+    path = write(tmp_path, header, PLAIN_TIMES, [row] * 3)
+    assert len(read_intensity_series(path).remarks) == count
 
 
 def test_rare_iso_forms_are_read(tmp_path: Path) -> None:

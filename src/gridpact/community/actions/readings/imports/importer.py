@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.actions.billing.changed_amounts import corrections
 from gridpact.community.actions.readings.imports.devices import compare_with_devices, plan_overrides
+from gridpact.community.actions.readings.imports.file_kinds import add_series_faults, is_series_file
 from gridpact.community.actions.readings.imports.late_readings import (
     has_ended,
     remove_late_readings,
@@ -75,7 +76,7 @@ from gridpact.community.readings.versions import (
     describe_replacements,
     describe_unknown_age,
 )
-from gridpact.community.trading.intensities import is_series_file, plan_intensities
+from gridpact.community.trading.intensities import plan_intensities
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message, Plain
@@ -134,15 +135,6 @@ def import_of(
     plan = _create_empty_plan(examine_unbilled(office, contents))._replace(
         doubts=[*skipped_files], digests=digests, cancellations=cancellations
     )
-    series = [path for path in files if path not in contents and is_series_file(office, path)]
-    intensities = plan_intensities(office, series)
-    plan = plan._replace(intensities=intensities, tasks=[*intensities.tasks])
-    files = [path for path in files if path not in series]
-    files = [path for path in files if path not in contents or contents[path].curves]
-    if not files:
-        if contents or not series:
-            _require_usable_messages(contents, plan.unbilled)
-        return plan
     options = ReadOptions(
         office.settings.time_zone,
         form,
@@ -152,8 +144,21 @@ def import_of(
         communities=read_own_ids(office),
         parsed={path: content.curves for path, content in contents.items()},
     )
+    series = [p for p in files if p not in contents and is_series_file(office, p, options)]
+    intensities = plan_intensities(office, series)
+    plan = plan._replace(intensities=intensities, tasks=[*intensities.tasks])
+    files = [path for path in files if path not in series]
+    files = [path for path in files if path not in contents or contents[path].curves]
+    if not files:
+        if contents or not series:
+            _require_usable_messages(contents, plan.unbilled)
+        return plan
     members = [item.member for item in people]
-    readings, formats, notes, skipped, absent = read_member_readings(files, members, options)
+    try:
+        readings, formats, notes, skipped, absent = read_member_readings(files, members, options)
+    except InputError as error:
+        tables = [path for path in files if path not in contents]
+        raise add_series_faults(office, tables, options, error) from None
     unseen = describe_unseen_directions(office, people, absent)
     plan = plan._replace(
         # Only chosen and detected profiles are remembered.

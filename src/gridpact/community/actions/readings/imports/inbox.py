@@ -14,6 +14,7 @@ from gridpact.community.actions.payments.bank import BookPayments
 from gridpact.community.actions.payments.bookings import Report
 from gridpact.community.actions.readings.imports import importer
 from gridpact.community.actions.readings.imports.checks import check_import
+from gridpact.community.actions.readings.imports.file_kinds import is_series_file
 from gridpact.community.actions.readings.imports.holds import (
     Hold,
     examine_files,
@@ -53,7 +54,6 @@ from gridpact.community.readings.inbox import (
     read_file_state,
     scan_inbox,
 )
-from gridpact.community.trading.intensities import is_series_file
 from gridpact.core.errors import InputError
 from gridpact.core.files import make_folder
 from gridpact.energy.metering.messages.assembly import find_days
