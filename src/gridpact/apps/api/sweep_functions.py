@@ -7,21 +7,18 @@ import inspect
 import io
 import pickle
 import sys
-import sysconfig
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
+from gridpact.apps.api.sweep_copies import find_file, is_own_file, pickle_by_value
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
 from gridpact.core.user_functions import name_function, show_value
 from gridpact.simulation.scenario.variants import STRATEGY, SweptFunction
 
-_LIBRARIES = ("<frozen", sysconfig.get_path("stdlib"), str(Path(__file__).parents[2]))
-"""Beginnings of the file names of Python and gridpact."""
 _INTERNAL = ("__", "_abc_")
 
 
@@ -80,17 +77,11 @@ def _label(value: object) -> str:
 
 def _serialize(value: object) -> tuple[str, bytes]:
     """Return the hash of a function and its pickle."""
-    import cloudpickle
-
     content = io.BytesIO()
-    hasher = _CodePickler(content)
-    hasher.dump(value)
-    # Workers outlive a sweep, so a user's module that they imported could be an older version.
-    with ExitStack() as registrations:
-        for name in hasher.modules - cloudpickle.list_registry_pickle_by_value():
-            cloudpickle.register_pickle_by_value(sys.modules[name])
-            registrations.callback(cloudpickle.unregister_pickle_by_value, sys.modules[name])
-        return hashlib.sha256(content.getvalue()).hexdigest(), cloudpickle.dumps(value)
+    _CodePickler(content).dump(value)
+    finder = _ModuleFinder(io.BytesIO())
+    finder.dump(value)
+    return hashlib.sha256(content.getvalue()).hexdigest(), pickle_by_value(value, finder.modules)
 
 
 class _CodePickler(pickle.Pickler):
@@ -125,8 +116,8 @@ class _CodePickler(pickle.Pickler):
 
     def _list_parts(self, obj: FunctionType | ModuleType | type) -> object:
         module = inspect.getmodule(obj)
-        file = obj.__code__.co_filename if inspect.isfunction(obj) else _find_file(module)
-        is_own = not (file.startswith(_LIBRARIES) or "-packages" in file)
+        file = obj.__code__.co_filename if inspect.isfunction(obj) else find_file(module)
+        is_own = is_own_file(file)
         if is_own and module is not None and module.__name__ in sys.modules:
             self.modules.add(module.__name__)
         is_own_module = is_own and isinstance(obj, ModuleType)
@@ -150,11 +141,16 @@ class _CodePickler(pickle.Pickler):
         return obj.__code__, obj.__defaults__, obj.__kwdefaults__, vars(obj), values
 
 
-def _find_file(module: ModuleType | None) -> str:
-    """Return a module's file; a notebook has none, and built-in modules count as frozen."""
-    if module is None or module.__name__ == "__main__":
-        return ""
-    return getattr(module, "__file__", None) or "<frozen"
+class _ModuleFinder(_CodePickler):
+    """Also visits the class and attributes of the user's own decorators, which the hash omits."""
+
+    def persistent_id(self, obj: Any) -> object:
+        """Return the parts through which an object may refer to the user's modules."""
+        parts = super().persistent_id(obj)
+        is_wrapper = isinstance(parts, list) and callable(obj)
+        if is_wrapper and is_own_file(find_file(inspect.getmodule(type(obj)))):
+            return parts, type(obj), getattr(obj, "__dict__", None)
+        return parts
 
 
 def _list_names(code: CodeType) -> Iterator[str]:

@@ -3,6 +3,7 @@
 # ruff: noqa: ARG005 - a rule's number of arguments decides how it is called
 from __future__ import annotations
 
+import importlib
 import os
 import re
 import subprocess
@@ -265,6 +266,73 @@ def test_reused_workers_run_the_new_version_of_a_module(tmp_path, monkeypatch):
         content = scenario(agents={"season_days": 1, "quoting": "truthful"})
         turnovers.append(sweep(vary, content, jobs=2).runs["turnover_nano"].to_list())
     assert all(old < new for old, new in zip(*turnovers, strict=True))
+
+
+DECORATORS = """
+class Logged:
+    def __init__(self, function):
+        self.__wrapped__ = function
+    def __call__(self):
+        return self.__wrapped__() + {extra}
+class Named(Logged):
+    def __reduce__(self):
+        return self.__wrapped__.__name__
+"""
+HELPERS = """
+import functools, own_decorators
+{decorator}
+def price(depth=2):
+    return {price}
+def quote(context):
+    return price()
+"""
+
+
+@pytest.fixture
+def write_helpers(tmp_path, monkeypatch):
+    """Return a function that imports a new version of a user's modules, and returns `quote`."""
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+
+    def write(decorator, price, extra=0):
+        (tmp_path / "own_decorators.py").write_text(DECORATORS.format(extra=extra))
+        (tmp_path / "own_helpers.py").write_text(HELPERS.format(decorator=decorator, price=price))
+        for name in ("own_decorators", "own_helpers"):
+            sys.modules.pop(name, None)
+        importlib.invalidate_caches()
+        return importlib.import_module("own_helpers").quote
+
+    yield write
+    del sys.modules["own_decorators"], sys.modules["own_helpers"]
+
+
+@pytest.mark.parametrize(
+    ("decorator", "price", "extra"),
+    [
+        ("@functools.cache", "20", 0),
+        ("@functools.lru_cache(maxsize=4, typed=True)", "10 + price(depth - 1) if depth else 0", 0),
+        ("@own_decorators.Logged", "15", 5),
+        ("@functools.cache\n@own_decorators.Logged", "15", 5),
+        ("@own_decorators.Logged\n@functools.cache", "15", 5),
+    ],
+)
+def test_a_decorated_helper_is_copied(write_helpers, decorator, price, extra):
+    (packed,) = pack_functions("strategy", [write_helpers(decorator, price, extra)])
+    # This process now resembles a worker that has imported another version.
+    assert write_helpers(decorator, 12)(None) == 12
+    assert packed.load()(None) == 20
+
+
+def test_a_cached_helper_of_a_notebook_is_copied():
+    code = "import functools\nprice = functools.cache(lambda: 20)\nquote = lambda _: price()"
+    (packed,) = pack_functions("strategy", [define(code)["quote"]])
+    assert packed.load()(None) == 20
+
+
+@pytest.mark.parametrize("decorator", ["@own_decorators.Named", "import toolz\n@toolz.curry"])
+def test_a_helper_that_is_pickled_by_name_is_rejected(write_helpers, decorator):
+    with pytest.raises(InputError, match=r"\bprice\b"):
+        pack_functions("strategy", [write_helpers(decorator, 20)])
 
 
 def test_the_handbook_compares_a_published_rule(tmp_path, monkeypatch):
