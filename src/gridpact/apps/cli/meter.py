@@ -109,6 +109,7 @@ def status(file: Settings) -> None:
     from rich.table import Table
     from rich.text import Text
 
+    from gridpact.apps.client.addresses import cut_at_login
     from gridpact.apps.meter.health import describe_status
     from gridpact.apps.meter.service import is_running
     from gridpact.apps.meter.settings import read_meter
@@ -124,7 +125,7 @@ def status(file: Settings) -> None:
         for label, text in describe_status(
             store, config.zone, is_running=running, has_market=has_market
         ):
-            table.add_row(label, Text(text))
+            table.add_row(label, Text(cut_at_login(text)))
     Console(highlight=False).print(table)
     if not is_healthy:
         raise typer.Exit(1)

@@ -325,7 +325,7 @@ class MemberClient:
                 market = await server.market()
                 if needs_trading and market.start_s is None:
                     text = "is not a market with trading members; check the address"
-                    raise InputError([Problem(self._address, text)])
+                    raise InputError([Problem(server.address, text)])
                 signer = Signer(self._member, self._key, market, self._file.find_key)
                 result = await action(server, signer)
                 self._key = signer.key

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Self, TypeVar
 import msgspec
 from msgspec import Meta
 
+from gridpact.apps.client.addresses import format_address
 from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.core.codec import CodecError, Name, WireType, decode
 from gridpact.core.errors import GridpactError
@@ -72,7 +73,8 @@ class Server:
     def __init__(self, address: str) -> None:
         import httpx
 
-        self.address = address
+        self.address = format_address(address)
+        """The address for messages, without any login."""
         self._client = httpx.AsyncClient(
             base_url=address,
             timeout=TIMEOUT_S,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import msgspec
 from msgspec import Meta
 
+from gridpact.apps.client.addresses import format_address
 from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.core.tls import create_tls_context
 
@@ -60,4 +61,7 @@ class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
                 yield client
 
     def __str__(self) -> str:
-        return f"{self.host}:{self.port}"
+        return f"{format_address(self.host)}:{self.port}"
+
+    def __repr__(self) -> str:
+        return f"Broker({self})"  # The password must not reach logs.

@@ -15,6 +15,7 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
+from gridpact.apps.meter.factor import ScaledSource, split_factor
 from gridpact.apps.meter.presets import DEVICE_TYPES, DeviceType
 from gridpact.apps.meter.registers import MILLIWH_PER_WH
 from gridpact.apps.meter.slots import Register
@@ -39,12 +40,12 @@ _LATER_TARIFF = re.compile("(tariff_|port_t)[34]")
 PathSuffix = Annotated[str, Meta(min_length=1, max_length=_MAX_PATH_CHARS)]
 
 
-class RegisterNames(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+class RegisterNames(ScaledSource, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """Configured register names; if none are given, those of `DEVICE_TYPES` are tried."""
 
     import_: list[PathSuffix] = msgspec.field(default=[], name="import")
     """Cumulative import registers, each named by the end of its path; several are added up."""
-    export: list[PathSuffix] = []
+    export: list[PathSuffix] = msgspec.field(default=[])
     """Cumulative export registers, named in the same way."""
     unit: Literal["Wh", "kWh", "MWh"] = "kWh"
     """Unit of the registers in `import` and `export`."""
@@ -53,11 +54,11 @@ class RegisterNames(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_
     reading is dated when it arrives."""
 
     def excludes(self, register: Register) -> bool:
-        """Return whether registers are named, and this one is not among them."""
+        """Return whether a register has another factor, or is not among those that are named."""
         names = self.import_ if register.direction is Direction.IMPORT else self.export
-        path = tuple(register.name.split("/"))
+        path = tuple(split_factor(register)[1].split("/"))
         is_named = any(_ends_with(path, name.split("/")) for name in names)
-        return bool(self.import_ or self.export) and not is_named
+        return super().excludes(register) or (bool(self.import_ or self.export) and not is_named)
 
 
 class DeviceReadings(dict[Register, int]):
@@ -86,6 +87,8 @@ class RegisterFinder:
         configured = DeviceType("", names.unit, tuple(names.import_), tuple(names.export))
         self._devices = (configured,) if configured.imports or configured.exports else DEVICE_TYPES
         self._time = names.time
+        self._mark_factor = names.mark_factor
+        self._factor = names.exact_factor
         self._paths: dict[str, tuple[str, ...]] = {}
         self._registers: set[Register] = set()
         self._candidates: dict[str, Decimal] = {}
@@ -125,15 +128,16 @@ class RegisterFinder:
 
     def _read_registers(self, numbers: Mapping[tuple[str, ...], Decimal]) -> DeviceReadings:
         for device in self._devices:
+            unit_milliwh = MILLIWH[device.unit] * self._factor
             readings = {
-                Register(direction, "/".join(path)): milliwh
+                self._mark_factor(Register(direction, "/".join(path))): milliwh
                 for direction, names in (
                     (Direction.IMPORT, device.imports),
                     (Direction.EXPORT, device.exports),
                 )
                 for name in names
                 for path in self._match_paths(name, numbers, allow_several=bool(device.doubt))
-                if (milliwh := to_milliwh(numbers[path], MILLIWH[device.unit])) is not None
+                if (milliwh := to_milliwh(numbers[path], unit_milliwh)) is not None
             }
             if readings:
                 self._devices = (device,)  # never count both a total and its parts
@@ -218,7 +222,7 @@ def _format_names(device: DeviceType) -> str:
     return "\n".join(f"  {key} = {json.dumps(value)}" for key, value in values.items())
 
 
-def to_milliwh(number: Decimal, unit_milliwh: int) -> int | None:
+def to_milliwh(number: Decimal, unit_milliwh: int | Decimal) -> int | None:
     """Convert a register value to mWh, or return None if it is out of range."""
     if not number.is_finite() or not 0 <= number <= MAX_MILLIWH:
         return None

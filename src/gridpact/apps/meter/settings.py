@@ -12,6 +12,7 @@ from zoneinfo import ZoneInfo
 import msgspec
 from msgspec import Meta
 
+from gridpact.apps.client.addresses import format_address
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.orders import StandingLimits
 from gridpact.apps.meter.prices import OwnPrices
@@ -50,7 +51,7 @@ class Device(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Seed of its Ed25519 key."""
 
     def __repr__(self) -> str:
-        return f"Device({self.device} of {self.owner} at {self.server})"
+        return f"Device({self.device} of {self.owner} at {format_address(self.server)})"
 
 
 class Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

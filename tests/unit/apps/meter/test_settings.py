@@ -8,6 +8,7 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.settings import read_device, read_meter
 from gridpact.apps.meter.slots import Register
+from gridpact.apps.meter.sources import SOURCES
 from gridpact.apps.meter.store import MeterStore
 from gridpact.core.errors import InputError
 from gridpact.operations.agents.history import Direction
@@ -39,6 +40,16 @@ def test_invalid_settings_are_rejected(tmp_path, text, message):
     path.write_text(text)
     with pytest.raises(InputError, match=message):
         read_meter(path)
+
+
+@pytest.mark.parametrize("kind", SOURCES)
+@pytest.mark.parametrize("factor", ["0", "-40", "nan", "inf", "1e7", "true", "'200/5'"])
+def test_invalid_factor_is_rejected(tmp_path, kind, factor):
+    path = tmp_path / "meter.toml"
+    path.write_text(f"[source]\nkind = '{kind}'\nfactor = {factor}")
+    with pytest.raises(InputError) as caught:
+        read_meter(path)
+    assert caught.value.problems[0].where == "meter.toml [source] factor"
 
 
 def test_device_file_readable_by_others_is_rejected(tmp_path):

@@ -159,6 +159,19 @@ def test_serial_source_yields_registers(port, kind):
     assert telegrams.KEY.hex() not in repr(source)
 
 
+@pytest.mark.parametrize("kind", telegrams.STREAMS)
+def test_serial_source_applies_the_factor(port, kind):
+    meter, name = port
+    options = {} if kind == "sml" else {"key": telegrams.KEY.hex()}
+    source = SOURCES[kind](port=name, factor=40, **options)
+    assert read_first(source, lambda: os.write(meter, telegrams.STREAMS[kind])) == [
+        [
+            (Direction.IMPORT, "40 times 1.8.0", 49_382_400),
+            (Direction.EXPORT, "40 times 2.8.0", 2800),
+        ]
+    ]
+
+
 def test_missing_port_is_reported():
     with pytest.raises(SourceError, match="Cannot read /dev/no-such-port"):
         read_first(P1(port="/dev/no-such-port"))

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated
 
-import msgspec
 from msgspec import Meta
 
+from gridpact.apps.meter.factor import ScaledSource
 from gridpact.apps.meter.sources.decoder import DecodeError
 
 HexKey = Annotated[str, Meta(pattern=r"^([0-9a-fA-F]{32})?\Z")]
@@ -18,8 +18,8 @@ _AUTHENTICATED, _ENCRYPTED = 0x10, 0x20
 _TAG_BYTES = 12
 
 
-class Keys(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """The grid operator's keys for a meter that encrypts its messages, in hexadecimal."""
+class Keys(ScaledSource, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """A source whose meter may encrypt its messages, with the keys in hexadecimal."""
 
     key: HexKey = ""
     """Encryption key (GUEK)."""

@@ -37,7 +37,7 @@ class Hdlc(Keys, frozen=True, forbid_unknown_fields=True, kw_only=True):
 
     def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of each message."""
-        return read_port("hdlc", HdlcDecoder(self), self.port, self.baud, self.parity)
+        return read_port("hdlc", HdlcDecoder(self), self.port, self.baud, self.parity, self)
 
 
 class HdlcDecoder:

@@ -49,7 +49,7 @@ class P1(Keys, frozen=True, forbid_unknown_fields=True, kw_only=True):
 
     def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of each valid telegram."""
-        return read_port("p1", P1Decoder(self), self.port, self.baud, self.parity)
+        return read_port("p1", P1Decoder(self), self.port, self.baud, self.parity, self)
 
 
 class P1Decoder:

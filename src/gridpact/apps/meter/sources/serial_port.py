@@ -6,10 +6,14 @@ import asyncio
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import closing
+from decimal import Decimal
 from typing import Annotated, Literal
 
 from msgspec import Meta
 
+from gridpact.apps.client.addresses import format_address, hide_passwords
+from gridpact.apps.meter.factor import ScaledSource
+from gridpact.apps.meter.messages import to_milliwh
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.decoder import DecodeError, Decoder
 from gridpact.apps.meter.sources.source import NoReading, SourceError
@@ -93,7 +97,7 @@ class StreamMonitor:
 
 
 async def read_port(
-    kind: str, decoder: Decoder, port: str, baud: int, parity: Parity
+    kind: str, decoder: Decoder, port: str, baud: int, parity: Parity, source: ScaledSource
 ) -> AsyncIterator[Mapping[Register, int]]:
     """Yield the readings that arrive on a port.
 
@@ -103,6 +107,7 @@ async def read_port(
         port: such as `/dev/ttyUSB0`, or `socket://192.168.1.20:8088` for a gateway.
         baud: bits per second.
         parity: `N` or `E`, as in pyserial.
+        source: the settings with the meter's factor.
 
     Raises:
         SourceError: the port does not exist, was disconnected, or is silent.
@@ -120,9 +125,19 @@ async def read_port(
                 if data:
                     last_data_s = clock()
                 for readings in monitor.feed(data, clock()):
-                    yield readings
+                    yield _apply_factor(readings, source) if readings else readings
     except (serial.SerialException, OSError, ValueError) as error:
-        raise SourceError(f"Cannot read {port}: {error}") from error
+        text = f"Cannot read {format_address(port)}: {hide_passwords(str(error), port)}"
+        raise SourceError(text) from None
     raise SourceError(
-        f"No data arrives on {port}. Check the cable, and that the meter's port is enabled"
+        f"No data arrives on {format_address(port)}. "
+        "Check the cable, and that the meter's port is enabled"
     )
+
+
+def _apply_factor(readings: Mapping[Register, int], source: ScaledSource) -> dict[Register, int]:
+    return {
+        source.mark_factor(register): scaled
+        for register, milliwh in readings.items()
+        if (scaled := to_milliwh(Decimal(milliwh), source.exact_factor)) is not None
+    }

@@ -6,9 +6,8 @@ import re
 from collections.abc import AsyncIterator, Iterator, Mapping
 from typing import TypeAlias
 
-import msgspec
-
 from gridpact.apps.meter.broker import Broker
+from gridpact.apps.meter.factor import ScaledSource
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.decoder import (
     BAD_CHECKSUM,
@@ -33,7 +32,7 @@ _MAX_DEPTH = 16
 _MALFORMED = "it is not valid SML, although its checksum is right. This meter is not supported"
 
 
-class Sml(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+class Sml(ScaledSource, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """A serial port with an infrared reading head."""
 
     port: str = "/dev/ttyUSB0"
@@ -45,7 +44,7 @@ class Sml(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True)
 
     def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of each SML file."""
-        return read_port("sml", SmlDecoder(), self.port, self.baud, self.parity)
+        return read_port("sml", SmlDecoder(), self.port, self.baud, self.parity, self)
 
 
 class SmlDecoder:
