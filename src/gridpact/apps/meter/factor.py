@@ -11,8 +11,6 @@ from msgspec import Meta
 
 from gridpact.apps.meter.slots import Register
 
-_PREFIX = re.compile(r"([\d.]+ times )?")
-
 
 class ScaledSource(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """The setting that all sources have."""
@@ -31,17 +29,11 @@ class ScaledSource(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_o
 
         Under its old name, the store would take the step to another factor for energy.
         """
-        return register._replace(name=self._format_prefix() + register.name)
-
-    def excludes(self, register: Register) -> bool:
-        """Return whether a stored register has another factor."""
-        return split_factor(register)[0] != self._format_prefix()
-
-    def _format_prefix(self) -> str:
-        return "" if self.factor == 1 else f"{self.exact_factor:f} times "
+        if self.factor == 1:
+            return register
+        return register._replace(name=f"{self.exact_factor:f} times {register.name}")
 
 
-def split_factor(register: Register) -> tuple[str, str]:
-    """Return the prefix that `mark_factor` has added to a register's name, and the rest."""
-    name = _PREFIX.sub("", register.name, count=1)
-    return register.name.removesuffix(name), name
+def remove_factor(name: str) -> str:
+    """Return a register's name as the device sends it."""
+    return re.sub(r"^[\d.]+ times ", "", name)

@@ -15,7 +15,7 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
-from gridpact.apps.meter.factor import ScaledSource, split_factor
+from gridpact.apps.meter.factor import ScaledSource, remove_factor
 from gridpact.apps.meter.presets import DEVICE_TYPES, DeviceType
 from gridpact.apps.meter.registers import MILLIWH_PER_WH
 from gridpact.apps.meter.slots import Register
@@ -54,11 +54,11 @@ class RegisterNames(ScaledSource, frozen=True, forbid_unknown_fields=True, kw_on
     reading is dated when it arrives."""
 
     def excludes(self, register: Register) -> bool:
-        """Return whether a register has another factor, or is not among those that are named."""
+        """Return whether registers are named, and this one is not among them."""
         names = self.import_ if register.direction is Direction.IMPORT else self.export
-        path = tuple(split_factor(register)[1].split("/"))
+        path = tuple(remove_factor(register.name).split("/"))
         is_named = any(_ends_with(path, name.split("/")) for name in names)
-        return super().excludes(register) or (bool(self.import_ or self.export) and not is_named)
+        return bool(self.import_ or self.export) and not is_named
 
 
 class DeviceReadings(dict[Register, int]):
