@@ -72,12 +72,12 @@ def init(
                 )
             ]
         )
-    _check(folder, allows_drafts=bool(source))
+    _check(folder)
     findings: tuple[str, ...] = ()
     members: list[dict[str, object]] = []
     if source:
         from gridpact.apps.cli.interpretations import read_with_questions
-        from gridpact.apps.cli.simulation.format_drafts import remove_drafts, spare_edited_drafts
+        from gridpact.apps.cli.simulation.format_drafts import spare_edited_drafts
         from gridpact.energy.metering.folders import describe_skipped, expand_folders
         from gridpact.simulation.scenario.survey_report import join_omitted_days
 
@@ -98,11 +98,14 @@ def init(
             findings = (*findings, _nothing_to_share(files))
         if not as_json:
             findings = tuple(join_omitted_days(findings))
-        fill(folder, contents)
-        remove_drafts(folder)
     else:
         contents = example()
-        fill(folder, contents)
+    fill(folder, contents)
+    if any(_DRAFT.fullmatch(path.name) for path in folder.iterdir()):
+        # This module loads the meter readers, which the example does not need.
+        from gridpact.apps.cli.simulation.format_drafts import remove_drafts
+
+        remove_drafts(folder)
     scenario = folder / SCENARIO
     if as_json:
         report = {"findings": findings, "members": members} if source else {}
@@ -225,14 +228,14 @@ def _nothing_to_share(files: Sequence[Path]) -> str:
     return f"{words}feed-in columns are labelled as such, for example 'export' or 'Einspeisung'"
 
 
-def _check(folder: Path, *, allows_drafts: bool) -> None:
+def _check(folder: Path) -> None:
     """Reject a target that is neither absent nor a folder that is empty, apart from drafts."""
     try:
         if not os.path.lexists(folder):
             return
         if not folder.is_dir():
             raise InputError([Problem(str(folder), "is not a folder; name another")])
-        if any(not (allows_drafts and _DRAFT.fullmatch(path.name)) for path in folder.iterdir()):
+        if not all(_DRAFT.fullmatch(path.name) for path in folder.iterdir()):
             message = "is not empty; name a new folder, or empty it"
             raise InputError([Problem(str(folder), message)])
     except OSError as error:

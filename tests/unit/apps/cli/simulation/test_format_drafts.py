@@ -307,6 +307,19 @@ def test_only_an_unchanged_draft_is_replaced(tmp_path: Path) -> None:
     assert read_hourly_wh(tmp_path) == [ADA, BEN]
 
 
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_the_example_can_follow_a_rejection(tmp_path: Path, is_edited: bool) -> None:
+    """Scripts of 0.5.0 fall back on the example, because a rejection left no folder."""
+    write_files(tmp_path, LAYOUTS["milliseconds"][0])
+    assert init(tmp_path).code == 2
+    draft = tmp_path / "street" / "format.toml"
+    if is_edited:
+        draft.write_text(f"{draft.read_text()}# my note\n")
+    assert call("init", "street", cwd=tmp_path).code == 0
+    assert (draft.parent / "scenario.toml").exists()
+    assert draft.exists() == is_edited
+
+
 def test_names_and_cells_stay_text_in_the_draft(tmp_path: Path) -> None:
     name = 'a" }]\nheader_row = 7 \\ \x1b[2J \u2028 ä'
     quoted = '"{}"'.format(name.replace('"', '""'))
