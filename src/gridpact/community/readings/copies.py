@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import csv
 import io
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -97,6 +98,7 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
     if remaining or (folder / REMAINING).exists():
         write_list(folder / REMAINING, remaining)
     _erase_operator_points(folder, points - others)
+    _erase_register_sums(office, person.member, others)
     erase_points(folder, points - others)
     erase_logged_points(folder, points - others)
     for path in (folder / "differences").glob("*.csv"):
@@ -204,6 +206,25 @@ def _erase_operator_points(folder: Path, points: set[str]) -> None:
     if (report := latest_points(folder)) is not None:
         energy = {name: days for name, days in report.energy.items() if key_of(name) not in points}
         keep_points(folder, msgspec.structs.replace(report, energy=energy))
+
+
+def _erase_register_sums(office: Office, member: Member, others: set[str]) -> None:
+    from gridpact.community.readings.register_sums import erase_sums
+
+    zone = office.settings.zone
+
+    def is_own(point: str, start_s: int, end_s: int) -> bool:
+        first, last = (datetime.fromtimestamp(t, zone).date() for t in (start_s, end_s - 1))
+        return any(
+            key_of(point) == key_of(holding.point)
+            and (
+                key_of(point) not in others
+                or (holding.first_day <= last and first <= holding.last_day)
+            )
+            for holding in member.points
+        )
+
+    erase_sums(office.folder, is_own)
 
 
 def _erase_differences(path: Path, member: Member, others: set[str]) -> None:

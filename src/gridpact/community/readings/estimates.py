@@ -8,19 +8,31 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.ledger_days import energy_of
+from gridpact.community.member_types import key_of
 from gridpact.community.members.contract_parties import list_contracts, restrict_to_contracts
 from gridpact.community.members.terms import ledger_point_id
+from gridpact.community.readings.register_sums import join_at_edges, read_sums, scale_to_sum
 from gridpact.energy.metering.substitutes import substitute_missing
-from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
+from gridpact.energy.tables.calendar import (
+    day_bounds,
+    edges_s,
+    parse_zone,
+    slots_of_days,
+    wall_clock,
+)
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, PointEnergy
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
     from datetime import date, tzinfo
 
+    from numpy.typing import NDArray
+
     from gridpact.community.member_types import Holding, Person
     from gridpact.community.office import Office
+    from gridpact.community.readings.series import RegisterSum
     from gridpact.core.model import Slot, WallClock
+    from gridpact.core.quantize import IntArray
 
 
 class _Span(NamedTuple):
@@ -30,6 +42,26 @@ class _Span(NamedTuple):
     clock: WallClock
     firsts: Sequence[int]
     """Index of each day's first interval, followed by the total number of intervals."""
+    edges_s: IntArray
+    """Start of each interval and end of the last, in Unix seconds."""
+
+    def find_intervals(self, item: RegisterSum) -> slice:
+        """Return the intervals that a register's sum overlaps."""
+        first, end = np.searchsorted(self.edges_s, [item.start_s + 1, item.end_s]).tolist()
+        return slice(max(first - 1, 0), min(end, self.firsts[-1]))
+
+    def is_edge(self, time_s: int) -> bool:
+        """Return whether a time is inside none of the intervals."""
+        index = int(np.searchsorted(self.edges_s, time_s))
+        return not 0 < index < len(self.edges_s) or int(self.edges_s[index]) == time_s
+
+
+class _Sums(NamedTuple):
+    """The sums of one metering point's registers."""
+
+    known: Sequence[RegisterSum]
+    imported: Sequence[RegisterSum]
+    """The part of `known` that the present import brings."""
 
 
 def with_estimates(
@@ -37,11 +69,13 @@ def with_estimates(
     people: Sequence[Person],
     energies: Mapping[tuple[str, date], MarkedEnergy],
     days: Sequence[date],
+    register_sums: Sequence[RegisterSum] = (),
 ) -> dict[tuple[str, date], MarkedEnergy]:
     """Fill gaps in new readings, and days on which a metering point has no readings.
 
     A missing value is copied from a week or a day earlier, as in `substitute_missing`. If neither
-    exists, the gap remains and a day without readings is skipped.
+    exists, the gap remains and a day without readings is skipped. Where a register shows the
+    energy of a gap, the copied values give only the shape, and are scaled to that energy.
 
     In an organiser's market, a party to a contract
     gets a placeholder for such a day, so that it does not hold up the other contracts.
@@ -49,6 +83,7 @@ def with_estimates(
     Args:
         energies: readings that are about to be written, by member and day.
         days: consecutive days, of which the first has readings.
+        register_sums: the sums that are about to be stored with `energies`.
 
     Returns:
         `energies` with the estimates added, omitting days that equal the ledger's.
@@ -61,7 +96,9 @@ def with_estimates(
     }
     zone = parse_zone(office.settings.time_zone)
     slots = list(_list_day_slots(available, days, zone))
-    span = _Span(days, wall_clock(slots, zone), [0, *accumulate(map(len, slots))])
+    span = _Span(days, wall_clock(slots, zone), [0, *accumulate(map(len, slots))], edges_s(slots))
+    known_sums = read_sums(office.folder, register_sums)
+    imported_sums = set(register_sums)
     filled = dict(energies)
     parties = restrict_to_contracts(office, people) if list_contracts(office) else ()
     contracted = {person.id: person.member.holdings for person in parties}
@@ -74,9 +111,13 @@ def with_estimates(
         }
         new = {key: item for key, item in readings.items() if (person.id, key[1]) in energies}
         for holding in person.member.holdings:
-            new |= _estimate_point(
-                ledger_point_id(office, holding.point), holding, readings, new, span
-            )
+            known = known_sums.get(key_of(holding.point), [])
+            sums = _Sums(known, [item for item in known if item in imported_sums])
+            point = ledger_point_id(office, holding.point)
+            estimates = _estimate_point(point, holding, readings, new, span, sums)
+            new |= estimates
+            if known:  # The point's next holding, such as a new share, continues the same gap.
+                readings |= estimates
         for holding in contracted.get(person.id, ()):
             point = ledger_point_id(office, holding.point)
             new |= _list_placeholders(point, holding, readings.keys() | new.keys(), span)
@@ -135,6 +176,7 @@ def _estimate_point(
     readings: Mapping[tuple[str, date], MarkedPoint],
     new: Mapping[tuple[str, date], MarkedPoint],
     span: _Span,
+    sums: _Sums,
 ) -> dict[tuple[str, date], MarkedPoint]:
     """Estimate a metering point's missing readings and return the days that were filled.
 
@@ -145,6 +187,10 @@ def _estimate_point(
     """
     wh = np.zeros((2, span.firsts[-1]), dtype=np.int64)
     missing = np.ones(span.firsts[-1], dtype=np.bool_)
+    # An earlier estimate is made again once a register shows the energy of its time.
+    has_new_sum = np.zeros_like(missing)
+    for item in sums.imported:
+        has_new_sum[span.find_intervals(item)] = True
     wanted = {}
     for day, first, end in zip(span.days, span.firsts, span.firsts[1:], strict=False):
         energy = readings.get((point, day))
@@ -158,7 +204,7 @@ def _estimate_point(
             # Readings that the grid operator has allocated are billed unchanged.
             if (
                 energy.estimated
-                and (point, day) in new
+                and ((point, day) in new or has_new_sum[first:end].any())
                 and not (energy.allocated_wh or energy.sold_wh)
             ):
                 missing[first + np.array(energy.estimated)] = True
@@ -170,6 +216,11 @@ def _estimate_point(
         taken, np.zeros(len(missing), dtype=np.uint8), missing, span.clock
     )
     substitute_missing(given, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
+    is_wanted = np.zeros_like(missing)
+    for intervals in wanted.values():
+        is_wanted[intervals] = True
+    for item in join_at_edges(sums.known, span.is_edge):
+        unfilled[_scale_estimates(wh, missing, is_wanted, item, span)] = False
     return {
         (point, day): MarkedPoint(
             point,
@@ -184,3 +235,32 @@ def _estimate_point(
         for day, intervals in wanted.items()
         if (point, day) in readings or not unfilled[intervals].any()
     }
+
+
+def _scale_estimates(
+    wh: IntArray,
+    missing: NDArray[np.bool_],
+    is_wanted: NDArray[np.bool_],
+    item: RegisterSum,
+    span: _Span,
+) -> IntArray:
+    """Scale estimates in place so that they complete a register's sum; return their indices.
+
+    Args:
+        wh: shape (2, T), consumption and feed-in.
+        is_wanted: shape (T,), the intervals of the days that are being filled.
+    """
+    intervals = span.find_intervals(item)
+    indices = np.arange(intervals.start, intervals.stop)
+    scaled = indices[missing[intervals] & is_wanted[intervals]]
+    if not len(scaled):
+        return scaled
+    read = indices[~missing[intervals]]
+    edges = span.edges_s[intervals.start : intervals.stop + 1].clip(item.start_s, item.end_s)
+    scaled_s, read_s = (int(np.diff(edges)[own - intervals.start].sum()) for own in (scaled, read))
+    # A gap may reach into another holder's days, or beyond those asked for. They keep their share.
+    unread_s = item.end_s - item.start_s - read_s
+    for row, total_wh in zip(wh, (item.taken_wh, item.given_wh), strict=True):
+        rest_wh = max(total_wh - int(row[read].sum()), 0)
+        row[scaled] = scale_to_sum(row[scaled], rest_wh * scaled_s // unread_s)
+    return scaled

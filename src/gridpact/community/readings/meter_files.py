@@ -14,6 +14,7 @@ import numpy as np
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.directions import require_directions
 from gridpact.community.readings.operator_report import describe_excess, map_report
+from gridpact.community.readings.register_sums import find_sums, scale_copies
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Energy, Message
@@ -21,7 +22,7 @@ from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.detection.vocabulary import id_of, owner_in
 from gridpact.energy.metering.double_counts import describe_double_count, is_same_curve
 from gridpact.energy.metering.profile import Role
-from gridpact.energy.metering.reader import read_meter_files
+from gridpact.energy.metering.reader import read_meter_files, read_with_gaps
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import parse_zone
 
@@ -64,7 +65,8 @@ def read_member_readings(
         InputError: a file cannot be read, or no series belongs to a member.
     """
     finder = PointFinder(members)
-    data = read_meter_files(files, replace(options, meter_of=finder.identify_column))
+    options = replace(options, meter_of=finder.identify_column)
+    data = read_meter_files(files, options)
     # A stored or scripted profile would give next month's file the same days.
     if undated := [item.path.name for item in data.formats if item.profile.time.first]:
         message = Message(
@@ -109,6 +111,23 @@ def read_member_readings(
         raise InputError([Problem(files[0].name, message)])
     warnings += [item.unit_warning for item in data.formats if item.unit_warning]
     warnings += data.warnings
+    has_registers = any(r.values == "total" for item in data.formats for r in item.profile.columns)
+    if has_registers and any(series.flags.max() >= Flag.FILLED for series in data.series):
+        try:
+            divided = read_with_gaps(files, replace(options, divides_rises=True))
+        except InputError:  # The files agree on all readings, but divide a gap differently.
+            warnings.append(
+                Message(
+                    "The files have different gaps at the same time, so estimates cannot follow "
+                    "the registers. Import one file at a time."
+                )
+            )
+        else:
+            sums = find_sums(
+                readings, _assign_series(divided, members, finder)[0], data.slot_length_s
+            )
+            readings = replace(readings, register_sums=sums)
+            scale_copies(readings)
     return MeterFiles(readings, data.formats, notes, warnings, absent)
 
 

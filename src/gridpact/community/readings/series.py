@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
+import msgspec
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
@@ -49,6 +50,16 @@ class Energies:
     """Shape (P, D): whether any interval of the day lacks a measured value."""
 
 
+class RegisterSum(msgspec.Struct, frozen=True):
+    """The energy that a metering point's registers counted between two times, in Unix seconds."""
+
+    point: str
+    start_s: int
+    end_s: int
+    taken_wh: int
+    given_wh: int
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Readings:
     """Energies of P metering points in the T intervals of D local days."""
@@ -68,6 +79,8 @@ class Readings:
     """Shape (P, T): the `Flag` of each reading, the worse one if a point has two directions."""
     stated: bool = False
     """Whether the files contain the grid operator's allocation."""
+    register_sums: Sequence[RegisterSum] = ()
+    """The energy that cumulative registers counted on the days on which they have gaps."""
     unread: NDArray[np.bool_] = field(init=False)
     """Shape (P, T): whether the files have no value, so that the energy is zero or filled in."""
 

@@ -453,14 +453,20 @@ class ChannelReader:
         limit, _ = self._limit(intervals.wh_per_amount)
         closes = (counts > 1) & (rises >= 0) & (rises // counts.clip(1) <= limit)
         closes &= counts * max(self._interval_s, 60) <= GAP_MINUTES_MAX * 60
-        closes &= self._divides_rises
         has_rise = (rises > 0) & ~intervals.valid[lasts]
         for gaps in filter(np.any, (has_rise & closes, has_rise & ~closes)):
             wh = round(sum(rises[gaps].tolist()) * intervals.wh_per_amount)
             time = self._layout.labels[int(track.rows[lasts[gaps][0]])]
-            file, is_divided = self._problems.file, bool(closes[gaps].any())
-            self.notes.append(describe_rise(file, channel.column, wh, time, is_divided=is_divided))
-        if not closes.any():
+            note = describe_rise(
+                self._problems.file,
+                channel.column,
+                wh,
+                time,
+                is_plausible=bool(closes[gaps].any()),
+                divides=self._divides_rises,
+            )
+            self.notes.append(note)
+        if not (self._divides_rises and closes.any()):
             return intervals
         return divide_rises(
             intervals, lasts[closes], counts[closes], rises[closes], self._interval_s

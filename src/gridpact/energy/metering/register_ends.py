@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.slots import RegisterEnds, SlotEnergy
 
 
-def describe_rise(file: str, column: str, wh: int, time: str, *, is_divided: bool) -> Message:
+def describe_rise(
+    file: str, column: str, wh: int, time: str, *, is_plausible: bool, divides: bool = True
+) -> Message:
     """Return the warning that a register rose where readings are missing."""
     fault = Message(
         "{file}: the register {column} rose by {energy} kWh where readings are missing, "
@@ -30,11 +32,12 @@ def describe_rise(file: str, column: str, wh: int, time: str, *, is_divided: boo
         energy=Plain(wh / 1000),
         time=time,
     )
-    outcome = (
-        Message("each gap's energy is divided evenly over it, as provisional values")
-        if is_divided
-        else Message("that energy belongs to no interval until they are added")
-    )
+    if not is_plausible:
+        outcome = Message("that energy belongs to no interval until they are added")
+    elif divides:
+        outcome = Message("each gap's energy is divided evenly over it, as provisional values")
+    else:
+        outcome = Message("estimates of these readings add up to that energy")
     return join_messages("; ", fault, outcome)
 
 
@@ -89,7 +92,7 @@ def join_registers(
             column,
             sum(rise for rise, _ in gaps),
             local_text(gaps[0][1], zone),
-            is_divided=key,
+            is_plausible=key,
         )
         for key, gaps in rises.items()
     ]

@@ -67,6 +67,7 @@ from gridpact.community.readings.operator_points import (
 )
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, find_marks
+from gridpact.community.readings.register_sums import keep_sums
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.skipped_days import describe_skipped_days
@@ -166,6 +167,7 @@ def import_of(
         about_files=[*notes],
         doubts=[*backlog.warnings, *skipped_files, *skipped, *unseen],
         replaces_devices=replaces_devices,
+        register_sums=readings.register_sums,
     )
     planner = _Planner(office, people, members, readings, estimates)
     plan = planner.check_files(plan)
@@ -309,7 +311,8 @@ class _Planner:
         span = days_with_readings(office, {day for _, day in energies})
         if not span:
             return energies
-        filled = with_estimates(office, restrict_to_contracts(office, self.people), energies, span)
+        people = restrict_to_contracts(office, self.people)
+        filled = with_estimates(office, people, energies, span, self.readings.register_sums)
         wanted = {d for d in span if office.settings.bills_day(d) or d in self.readings.days}
         return {
             key: item
@@ -402,6 +405,7 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
     archive_messages(office.folder, plan.formats)
     plan.unbilled.save(office.folder)
     plan.overlaps.save(office.folder)
+    keep_sums(office.folder, plan.register_sums)
     if plan.differences:
         path = differences_file(office, plan)
         make_folder(path.parent)

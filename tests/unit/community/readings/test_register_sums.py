@@ -1,0 +1,143 @@
+"""Estimates add up to the energy that a cumulative register counted across the gap."""
+
+from datetime import date, datetime, timedelta
+from random import Random
+
+import pytest
+from tests.support.community_folder import ADA, FIRST, SUN, SUNNY
+
+from gridpact.community.actions.readings.imports.gap_filling import plan_gap_filling
+from gridpact.community.actions.readings.imports.importer import import_of, keep_findings
+from gridpact.community.ledger_days import energy_of
+from gridpact.community.members.directory import read_people
+from gridpact.community.office import KEY, Office
+from gridpact.community.readings.copies import erase_copies
+from gridpact.community.readings.meter_files import read_member_readings
+from gridpact.community.readings.register_sums import read_sums
+from gridpact.community.readings.series import TAKEN
+from gridpact.energy.metering.types import ReadOptions
+from gridpact.node.signer.keyfile import unlock
+
+HOURS = 12 * 24
+DAYS = [FIRST + timedelta(days=n) for n in range(12)]
+FORM = {"unit": "kwh", "values": "total"}
+AWAY = range(8 * 24 + 20, 10 * 24 + 12)
+"""Hours from the evening of the ninth day to noon of the eleventh."""
+
+
+def list_usual_wh():
+    return {ADA: [900] * HOURS, SUN: [2000 * (hour % 24 in SUNNY) for hour in range(HOURS)]}
+
+
+def write_registers(path, wh, gaps, rows=None, per_hour=1):
+    """Write the registers of these energies, without the readings inside each point's gaps."""
+    lines = [f"time,{','.join(wh)}"]
+    for row in rows or range(HOURS * per_hour + 1):
+        time = datetime.fromisoformat(f"{FIRST}T00:00+01:00") + timedelta(hours=row / per_hour)
+        cells = [
+            ""
+            if any(gap.start < row < gap.stop for gap in gaps.get(point, ()))
+            else f"{5000 + sum(wh[point][:row]) / 1000:.3f}"
+            for point in wh
+        ]
+        lines.append(",".join([time.isoformat(), *cells]))
+    path.write_text("\n".join(lines) + "\n")
+    return path
+
+
+def import_files(office, *files, estimates):
+    plan = import_of(office, files, FORM, estimates=estimates)
+    office.write(plan.tasks, unlock(office.folder / KEY))
+    keep_findings(office, plan)
+    return plan
+
+
+def fill_gaps(office, last: date = DAYS[-1]):
+    office.write(plan_gap_filling(office, FIRST, last).tasks, unlock(office.folder / KEY))
+
+
+def read_wh(office, member):
+    points = [energy_of(office, member, day).points[0] for day in DAYS]
+    return [wh for point in points for wh in point.taken_wh or point.given_wh]
+
+
+@pytest.mark.parametrize("hourly_wh", [0, 50, 3000])
+@pytest.mark.parametrize("route", ["import", "two files", "afterwards", "in two steps"])
+def test_estimates_match_the_register(office: Office, tmp_path, route, hourly_wh):
+    wh = list_usual_wh()
+    wh[ADA][AWAY.start : AWAY.stop] = [hourly_wh] * len(AWAY)
+    parts = [range(9 * 24 + 1), range(9 * 24, HOURS + 1)] if route == "two files" else [None]
+    files = [
+        write_registers(tmp_path / f"part-{n}.csv", wh, {ADA: [AWAY]}, rows)
+        for n, rows in enumerate(parts)
+    ]
+    import_files(office, *files, estimates=route in {"import", "two files"})
+    if route == "in two steps":
+        fill_gaps(office, DAYS[9])
+    fill_gaps(office)
+    assert read_wh(office, "m1") == wh[ADA]
+    assert energy_of(office, "m1", DAYS[9]).points[0].estimated == list(range(24))
+
+
+def test_a_plant_keeps_its_shape(office: Office, tmp_path):
+    wh = list_usual_wh()
+    wh[SUN][AWAY.start : AWAY.stop] = [wh[SUN][hour] // 4 for hour in AWAY]
+    file = write_registers(tmp_path / "registers.csv", wh, {SUN: [AWAY]})
+    import_files(office, file, estimates=True)
+    assert read_wh(office, "m2") == wh[SUN]
+    assert import_of(office, [file], FORM, estimates=True).tasks == []
+
+
+def test_a_register_corrects_an_earlier_estimate(office: Office, tmp_path):
+    wh = list_usual_wh()
+    wh[ADA][AWAY.start : AWAY.stop] = [50] * len(AWAY)
+    gaps = {ADA: [AWAY]}
+    import_files(office, write_registers(tmp_path / "a.csv", wh, gaps, range(241)), estimates=True)
+    assert energy_of(office, "m1", DAYS[9]).points[0].taken_wh == [900] * 24
+    import_files(office, write_registers(tmp_path / "b.csv", wh, gaps), estimates=True)
+    assert read_wh(office, "m1") == wh[ADA]
+
+
+def test_a_gap_may_end_inside_a_stored_hour(office: Office, tmp_path):
+    import_files(
+        office,
+        write_registers(tmp_path / "hours.csv", {SUN: list_usual_wh()[SUN]}, {}),
+        estimates=False,
+    )
+    gap = range(4 * AWAY.start + 1, 4 * AWAY.stop + 2)
+    wh = [10 if index in gap else 250 for index in range(4 * HOURS)]
+    file = write_registers(tmp_path / "quarters.csv", {ADA: wh}, {ADA: [gap]}, per_hour=4)
+    import_files(office, file, estimates=True)
+    stored = read_wh(office, "m1")
+    assert (len(stored), sum(stored)) == (HOURS, sum(wh))
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_random_gaps_keep_every_total(office: Office, tmp_path, seed):
+    rng = Random(seed)
+    wh = {
+        point: [rng.randint(0, usual) for usual in values]
+        for point, values in list_usual_wh().items()
+    }
+    starts = {point: rng.sample(range(1, HOURS - 60), 3) for point in wh}
+    gaps = {point: [range(n, n + rng.randint(2, 55)) for n in starts[point]] for point in wh}
+    import_files(office, write_registers(tmp_path / "r.csv", wh, gaps), estimates=seed % 2 == 0)
+    fill_gaps(office)
+    assert [sum(read_wh(office, member)) for member in ("m1", "m2")] == list(map(sum, wh.values()))
+
+
+def test_a_preview_matches_the_register(office: Office, tmp_path):
+    wh = list_usual_wh()
+    wh[ADA][AWAY.start : AWAY.stop] = [50] * len(AWAY)
+    file = write_registers(tmp_path / "registers.csv", wh, {ADA: [AWAY]})
+    members = [person.member for person in read_people(office.folder)]
+    readings = read_member_readings([file], members, ReadOptions("Europe/Vienna", FORM)).readings
+    assert readings.wh[TAKEN, readings.points.index(ADA)].tolist() == wh[ADA]
+
+
+def test_erasure_removes_only_the_members_sums(office: Office, tmp_path):
+    file = write_registers(tmp_path / "r.csv", list_usual_wh(), {ADA: [AWAY], SUN: [AWAY]})
+    import_files(office, file, estimates=False)
+    people = read_people(office.folder)
+    erase_copies(office, people[0], people)
+    assert {item.point for sums in read_sums(office.folder).values() for item in sums} == {SUN}
