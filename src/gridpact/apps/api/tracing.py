@@ -154,7 +154,7 @@ def trace(
     >>> found = gridpact.trace("flow.json", {"import": 0.4})  # doctest: +SKIP
     >>> found.loads.select("load", "p_mw", "t_per_h")  # doctest: +SKIP
 
-    Source: [SUN23], section 3.1; `gridpact.energy.carbon` documents our deviations.
+    Source: [SUN23], section 4.1; `gridpact.energy.carbon` documents our deviations.
     """
     check_types(
         imports=(imports, PATH | None),

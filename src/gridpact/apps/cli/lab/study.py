@@ -69,7 +69,7 @@ def study(
     * `tracing`: carbon traced from masked data (SUN23)
     * `community`: energy requests (Wang et al. 2023, CESDT23)
     * `microgrids`: bargaining microgrids (Wang et al. 2022, AEPS22)
-    * `byzantine`: faulty delegates in PBFT (AEPS22)
+    * `byzantine`: faulty delegates in SDBFT (AEPS22)
 
     `gridpact manual sources` has the full references.
 
