@@ -122,8 +122,8 @@ def list_community_duties(
     if (total_w := sum(size_w for _, size_w in sizes)) > limits.other_w:
         yield Message(
             "The members' plants have at least {size} kW. A community that takes part with more "
-            "than {limit} kW has a supplier's duties (§§ 66, 67 and 69 ElWG). The manual page "
-            "“Invoices” lists them.",
+            "than {limit} kW has a supplier's duties (§§ 66, 67 and 69 ElWG). The manual lists "
+            "them under “A supplier's duties in Austria”.",
             size=_to_kw(total_w),
             limit=_to_kw(limits.other_w),
         )

@@ -48,7 +48,7 @@ from gridpact.operations.agents.history import Direction
 from gridpact.operations.service import NodeService
 
 ACCOUNT, STATE = "/api/member/account", "/api/member/state"
-MANUAL = Path(__file__).parents[5] / "docs/how-to/trading-agent.md"
+MANUAL = Path(__file__).parents[5] / "docs/reference/member-client.md"
 
 
 @pytest.fixture(scope="module")
