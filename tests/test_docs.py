@@ -265,7 +265,7 @@ def test_a_contract_of_ones_own(
 
 
 def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:
-    (code,) = examples("explanation/national-scale.md", "## Capacity and cost estimate")
+    (code,) = examples("explanation/national-scale.md", "## Number of servers")
     exec(code, {})  # noqa: S102
     page = (ROOT / "docs" / "explanation/national-scale.md").read_text(encoding="utf-8")
     assert f"```\n{capsys.readouterr().out}```\n" in page

@@ -17,12 +17,14 @@ RENAMED_PAGES = {
     "bilateral": "bilateral-contracts",
     "blocks": "block-orders",
     "chains": "child-chains",
+    "closing": "monthly-run",
     "contracts-austria": "contract-law",
     "contracts-germany": "contract-law",
     "country": "national-scale",
     "documents": "python-invoices",
     "faults": "fault-tolerance",
     "file-limits": "meter-files",
+    "going-live": "server",
     "history": "logins",
     "market-studies": "papers",
     "microgrid-study": "aeps22",
@@ -35,6 +37,7 @@ RENAMED_PAGES = {
     "start-member": "first-steps-for-members",
     "start-research": "first-market",
     "start-validators": "first-validators",
+    "unrecorded-entries": "old-backups",
 }
 """Current page names by the topic names of earlier releases, which keep working.
 

@@ -53,7 +53,7 @@ def check_copy_target(instance: Instance, target: str) -> None:
     if not any((instance.home / target).resolve().is_relative_to(p.resolve()) for p in allowed):
         text = (
             f"the services of {instance.name} cannot write to {target}; use "
-            f"/media/backup/{instance.name}, as `gridpact manual serving` describes"
+            f"/media/backup/{instance.name}, as `gridpact manual server` describes"
         )
         raise InputError([Problem("--to", text)])
 

@@ -65,17 +65,18 @@ energy-requests ethereum extending extending-protocols fault-tolerance faults fi
 first-consortium first-invoices first-market first-steps-for-members first-trades first-validators
 flexible-street formats glossary going-live governance green-certificates grid grid-charges
 grid-limits grid-operators history home-automation how-it-works http-api index installation
-investment invoices keys learning ledger-folder live logins mailbox market-page market-studies
-market-terms markets member-client member-table members meter meter-files meter-formats
-meter-settings microgrid-study microgrids monthly-run moving national-scale neighbour-contracts
-network office-loss old-backups operating operator-messages orders-csv output-files outsourcing
-papers payments personal-data preferences preview prices public-interface python python-actions
-python-api python-community python-invoices python-payments qr-bill quorums readings readme
-real-settlement requests research results routing runbook running-a-node savings scenario scores
-security server serving setup-in-the-browser sharing simulate-meter-files simulator sources speed
-standing standing-instructions start-community start-member start-research start-validators sun23
-sweep switching switzerland tax-profile testing trading trading-agent transactions translating
-troubleshooting unrecorded-entries upgrading validator-folder validators vat wang24 witness xiong23
+investment invoices keys learning ledger-folder live live-demo logins mailbox market-page
+market-studies market-terms markets member-client member-table members meter meter-files
+meter-formats meter-settings microgrid-study microgrids monthly-run moving national-scale
+neighbour-contracts network office-loss old-backups operating operator-messages orders-csv
+output-files outsourcing papers payments permissions personal-data preferences preview prices
+public-interface python python-actions python-api python-community python-invoices python-payments
+qr-bill quorums readings readme real-settlement requests research results routing runbook
+running-a-node savings scenario scores security server serving setup-in-the-browser sharing
+simulate-meter-files simulator sources speed standing standing-instructions start-community
+start-member start-research start-validators sun23 sweep switching switzerland tax-profile testing
+trading trading-agent transactions translating troubleshooting unrecorded-entries upgrading
+validator-folder validators vat wang24 witness xiong23
 """
 
 

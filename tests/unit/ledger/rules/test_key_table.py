@@ -56,7 +56,7 @@ from gridpact.node import SimulatedKeys
 from gridpact.node.duty_key import DUTY_ROLES
 
 DOCS = Path(__file__).parents[4] / "docs"
-NEWEST = ("explanation/security.md", "## What one key can do")
+NEWEST = ("reference/permissions.md", "## What each key can sign")
 EARLIER = ("reference/formats.md", "## Keys under earlier rules")
 """The page and the heading of each table."""
 SEATS = {

@@ -44,7 +44,7 @@ TOPICS = {
     "backups": Topic(_OFFICE, "how-to/backups", ("/office/settings/backups", "/office/unlock")),
     "going-live": Topic(
         _OFFICE,
-        "how-to/going-live",
+        "how-to/server",
         ("/office/launch", "/office/settings/mail", "/office/settings/news"),
     ),
     "logins": Topic(_OFFICE, "how-to/logins", ("/office/members/access",)),
@@ -56,7 +56,7 @@ TOPICS = {
     "signing-in": Topic(
         _EVERYONE, "how-to/logins", ("/sign-in", "/password", "/invitation", "/account")
     ),
-    "installing": Topic(_EVERYONE, "how-to/going-live"),
+    "installing": Topic(_EVERYONE, "how-to/server"),
 }
 """The topics in the order of the index, by the name in their address and of their files."""
 _AUDITORS_TOPIC = "year"
