@@ -1,9 +1,12 @@
 """Members with one IBAN are asked about once, however the IBAN arrives."""
 
+import json
 from datetime import date
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, TABLE, edit_members
+from tests.support.trading_community import call, run
 from tests.unit.apps.web.office_client import clicking, press
 
 from gridpact import Community
@@ -65,14 +68,26 @@ def test_the_question_stays_until_it_is_answered_and_returns_only_for_another_me
     assert list_ids(june) == []
 
 
-def test_an_approval_writes_no_file_and_the_pages_say_why(june):
+def test_the_pages_show_the_question_and_an_approval_writes_the_files(june):
     edit_members(june, (BEN_IBAN, ADA_IBAN))
     with clicking(june.folder, today=TODAY) as client:
-        page = press(client, client.get("/office/closing/2026-07/run"), "Approve without answering")
-        assert "2026-07" in Office.open(june.folder).issued_periods()
-        assert not batches_of(june)
-        for text in (page.text, client.get("/office/payments/files").text):
-            assert '<div data-finding="shared_iban">' in text
+        assert '<div data-finding="shared_iban">' in client.get("/office/payments/files").text
+        page = client.get("/office/closing/2026-07/run")
+        assert "These members have the same IBAN" in page.text
+        press(client, page, "Approve without answering")
+    assert sum(len(batch.items) for batch in batches_of(june)) == 6
+    assert list_ids(june)
+
+
+def test_a_script_is_warned_and_gets_its_files_unless_it_is_strict(june):
+    edit_members(june, (BEN_IBAN, ADA_IBAN))
+    move_clock(TODAY)
+    command = "community", "run", june.folder, "2026-07"
+    stopped = call(*command, "--strict")
+    assert (stopped.code, batches_of(june)) == (2, [])
+    result = json.loads(run(*command, "--json"))
+    assert len(result["bank_files"]) == 2
+    assert "shared_iban" in [finding["code"] for finding in result["findings"]]
 
 
 def test_an_account_without_a_debit_or_payout_holds_no_file(june):

@@ -28,6 +28,7 @@ from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop, list_findings, list_stops
 from gridpact.community.payments.balances import list_items
 from gridpact.community.views.backups.office_copy import UNCONFIRMED, check_target
+from gridpact.community.views.billing.monthly_run import PAYMENT_QUESTIONS
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.text.translation import Message, join_names
 from gridpact.node.client.outages import OUTAGE_CODES
@@ -171,7 +172,8 @@ def _write_files(session: Session, run: Run) -> _Result:
                 numbers=join_names([item.valid_number for item in list_items(office, unapproved)]),
             )
             findings.append(Finding("payments_not_approved", Level.CONFIRM, text))
-        if any(finding.level is Level.CONFIRM for finding in findings):
+        doubts = (item for item in findings if item.level is Level.CONFIRM)
+        if any(item.code not in PAYMENT_QUESTIONS for item in doubts):
             text = Message("No bank file was written. Check the findings, then create the files.")
             return False, [*findings, Finding("files_wait", Level.WARNING, text)]
     # Without new batches, this still completes the record of a file that a crash interrupted.

@@ -32,10 +32,13 @@ BANK_CODES = (
     "restored",
     "change_request_pending",
     "payout_maybe_made",
-    "shared_iban",
-    "transfer_diverted",
 )
 """The findings that hold up the SEPA files, and that approving the documents does not confirm."""
+PAYMENT_QUESTIONS = ("shared_iban", "transfer_diverted")
+"""The questions that an approval shows, and that hold up no SEPA file.
+
+Scripts have got their files in these cases since before the questions existed.
+"""
 NEGATIVE_BALANCE = "negative_balance"
 
 
@@ -77,7 +80,9 @@ def find_current_period(snapshot: Snapshot, today: date) -> str | None:
 def check_bank_records(office: Office, today: date) -> Iterator[Finding]:
     """Report the reasons to think that the bank has done more than the books know."""
     # Payouts do not count: those that wait for the debits are on the next month's statement.
-    days = [due.sent for due in dues(office) if due.sent and due.sent < today and due.cents > 0]
+    # Nor do the debits of paid invoices, whose rows may be booked as the members' transfers.
+    debits = (due for due in dues(office) if due.cents > 0 and due.item.open_cents > 0)
+    days = [due.sent for due in debits if due.sent and due.sent < today]
     if days:
         text = Message(
             "{count} direct debit since {day} is on no bank statement yet. Upload the statement "
