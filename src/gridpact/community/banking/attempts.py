@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
+from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.batch_groups import BatchGroups
+from gridpact.community.banking.early_debits import find_early_debits
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
-    from datetime import date
 
+    from gridpact.community.banking.early_debits import EarlyDebits
     from gridpact.community.banking.items import BankRow, Batch, BatchItem, Creditor, Payment
 
 
@@ -61,7 +63,8 @@ def trace_attempts(
         for item in batch.items:
             sent[item.reference].append((item, batch))
     bookings = _index_bookings(payments, batches)
-    return {reference: _pair(items, bookings[reference]) for reference, items in sent.items()}
+    early = find_early_debits(batches, bookings)
+    return {name: _pair(items, bookings[name], early) for name, items in sent.items()}
 
 
 def _index_bookings(
@@ -79,7 +82,7 @@ def _index_bookings(
 
 
 def _pair(
-    sent: list[tuple[BatchItem, Batch]], bookings: list[tuple[BankRow, int]]
+    sent: list[tuple[BatchItem, Batch]], bookings: list[tuple[BankRow, int]], early: EarlyDebits
 ) -> list[Attempt]:
     def take(
         item: BatchItem,
@@ -100,9 +103,11 @@ def _pair(
             # A bank may book early, so a row with the payment's ids need not wait for `since`.
             is_own = bool(row.reason) == is_return and _has_own_id(row, item, batch)
             is_own |= not is_return and row.batch_id == batch.id
-            if (is_own or row.day >= since) and (row.reason or not needs_reason):
-                fitting.append((not is_own, index))
-        return bookings.pop(min(fitting)[1])[0] if fitting else None
+            is_early = not is_return and row in early.get((batch.id, item.reference), ())
+            if (is_own or is_early or row.day >= since) and (row.reason or not needs_reason):
+                # After an early debit, a row on the due date is its retry or a transfer.
+                fitting.append((not is_own, row.day if is_early else date.max, index))
+        return bookings.pop(min(fitting)[-1])[0] if fitting else None
 
     # An item that is marked as not executed gets only the rows that its repetition leaves.
     is_marked = [item.reference in batch.unexecuted for item, batch in sent]

@@ -15,6 +15,17 @@ from gridpact.community.database.batches import select_all_batches
 if TYPE_CHECKING:
     from sqlite3 import Connection
 
+_EARLY_FILES = (
+    "SELECT file FROM sepa_batches AS batch"
+    " JOIN sepa_items AS item ON item.batch_id = batch.id AND item.cents > 0"
+    " JOIN account_entries USING (reference)"
+    " JOIN bank_entries AS entry ON entry.id = voucher_id"
+    " AND entry.cents - charge_cents = item.cents"
+    " WHERE entry.day < batch.day AND entry.day >= substr(file, 1, 10) AND file != ''"
+    " AND entry.end_to_end_id = '' AND entry.batch_id = '' AND NOT is_transfer"
+)
+"""SQL for the files in which `find_early_debits` may find a row, or did before it was undone."""
+
 
 class OrderState(StrEnum):
     """The state of one payment in a SEPA file."""
@@ -56,9 +67,10 @@ def insert_unexecuted(db: Connection, batch_id: str, reference: str) -> None:
 def update_order_states(db: Connection) -> None:
     """Match the changed accounts' bookings to their orders, and store each state that changes."""
     # One booking can show that the bank has executed a withdrawn batch, and so all its orders.
+    # Likewise, an early row is judged together with the other rows of its file.
     scope = (
-        "SELECT reference FROM changed_references UNION SELECT reference FROM sepa_items"
-        " JOIN sepa_batches ON id = batch_id WHERE state = 'withdrawn'"
+        "SELECT reference FROM changed_references UNION SELECT reference FROM sepa_items"  # noqa: S608
+        f" JOIN sepa_batches ON id = batch_id WHERE state = 'withdrawn' OR file IN ({_EARLY_FILES})"
     )
     # The total of a file is booked on its first batch, which may have no changed account.
     batches = select_all_batches(db, f"reference IN ({scope})", with_empty=True)

@@ -85,7 +85,9 @@ def _state_earlier_amounts(
         item, reference = due.item, due.item.reference
         if due.sent or due.waits_for or item.is_sales_account or reference in included:
             continue
-        cents = due.cents + before.get(reference, 0) - settled.get(reference, 0)
+        # A refund that only a pending debit would cause is no credit yet.
+        cents = min(item.open_cents, 0) if due.awaits_debit else due.cents
+        cents += before.get(reference, 0) - settled.get(reference, 0)
         is_overdue = item.due < known_until and not due.carried_from
         # A credit note is paid out, and announces that itself.
         is_payout = reference in documents and documents[reference].kind == "self_billed"

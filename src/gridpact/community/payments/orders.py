@@ -305,9 +305,11 @@ def _hold_payouts(
         for debit in transactions
         if debit.sequence and debit.item.reference not in attempts
     ]
+    # Nor is the debit of an invoice that is paid, whichever way the money came.
     awaited += [
         item
         for item in items
+        if item.open_cents > 0
         for first in attempts.get(item.reference, [])[:1]
         if first.item.cents > 0 and not (first.is_booked or first.returned)
     ]
