@@ -46,11 +46,12 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
 
         finder = RegisterFinder(self)
         async with httpx.AsyncClient(timeout=TIMEOUT_S, verify=create_tls_context()) as client:
+            login = None
             if "@" in self.url:
                 # Ask without the login first, because a basic one would send the password itself.
-                client.auth = _choose_login(await self._request(client, httpx.Auth()))
+                login = _choose_login(await self._request(client, httpx.Auth()))
             while True:
-                response = await self._request(client, client.auth)
+                response = await self._request(client, login)
                 if not response.is_success:
                     raise self._create_error(self._describe_status(response))
                 registers = finder.find(response.content)
