@@ -58,15 +58,14 @@ class Box(NamedTuple):
 
 
 SLOT_STEPS = (
-    Box("Orders", "Members sign the prices at which they buy and sell."),
-    Box("Clearing", "The market decides who trades how much, and at what price."),
-    Box("Delivery", "Energy flows. Trades that the lines cannot carry are curtailed."),
-    Box("Readings", "Meters sign each household's import and export."),
-    Box("Settlement", "Members pay for metered energy; the grid covers the rest."),
+    Box("1. Plan", "Homes forecast their energy, and plan their batteries."),
+    Box("2. Trade", "The market decides who trades how much, and at what price."),
+    Box("3. Settle", "Meter readings decide the bills, damages and scores."),
+    Box("4. Trace", "Carbon follows the power flow to each consumer."),
 )
-LEDGER = Box("Ledger", "Every step is signed and stored in a chain of blocks.", style="ledger")
-PROOFS = Box("Proofs", "Members check their bills offline.")
-AUDITS = Box("Audits", "Anyone can replay all blocks.")
+LEDGER = Box("5. Agree", "Validators put the steps into a chain of blocks.", style="ledger")
+ANCHORS = Box("6. Anchor", "A parent chain records block hashes.")
+CHECKS = Box("Check", "Proofs and audits use these blocks.")
 
 ORDER_PATH = (
     Box(
@@ -196,20 +195,20 @@ def _draw_column(boxes: Sequence[Box]) -> str:
 
 
 def _draw_slot() -> str:
-    """Draw the steps of a slot, the ledger beside them, and proofs and audits below."""
-    step_width, ledger_left, half = 268, 300, (WIDTH - 14) // 2
+    """Draw the steps of a slot, the ledger beside them, and anchors and checks below."""
+    step_width, ledger_left, half = 258, 288, (WIDTH - 14) // 2
     shapes, edges = _stack_boxes(SLOT_STEPS, step_width)
-    for top, bottom in edges:
+    for top, bottom in edges[1:]:  # A home's plan stays with the home.
         route = f"M{step_width + 3} {(top + bottom) // 2}H{ledger_left - 4}"
         shapes.append(_draw_arrow(route, "signed"))
     end = edges[-1][1]
     shapes.append(_draw_box(LEDGER, ledger_left, 1, WIDTH - ledger_left - 1, end - 1)[0])
     top = end + GAP + 8
-    proofs, bottom = _draw_box(PROOFS, 1, top, half)
-    audits, _ = _draw_box(AUDITS, half + 13, top, half)
-    to_proofs = _draw_arrow(f"M{ledger_left + 14} {end + 3}v9H{half // 2}V{top - 3}", "signed")
-    to_audits = _draw_arrow(f"M{(ledger_left + WIDTH) // 2} {end + 3}V{top - 3}", "signed")
-    return _wrap_svg([*shapes, proofs, audits, to_proofs, to_audits], bottom + 1)
+    anchors, bottom = _draw_box(ANCHORS, 1, top, half)
+    checks, _ = _draw_box(CHECKS, half + 13, top, half)
+    to_anchors = _draw_arrow(f"M{ledger_left + 14} {end + 3}v9H{half // 2}V{top - 3}", "signed")
+    to_checks = _draw_arrow(f"M{(ledger_left + WIDTH) // 2} {end + 3}V{top - 3}", "signed")
+    return _wrap_svg([*shapes, anchors, checks, to_anchors, to_checks], bottom + 1)
 
 
 def _draw_phases() -> str:

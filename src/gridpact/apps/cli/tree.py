@@ -553,17 +553,8 @@ _LAB = Group(
 )
 
 _TOP = Group(
-    "A shared, tamper-evident market for distributed electricity that anyone can audit.",
+    "A local electricity market on a blockchain.",
     {
-        "For treasurers and members: run an energy community": {
-            "community": _COMMUNITY,
-            "serve": Command("serve:serve", "Run the web app for the office and the members."),
-            "server": _SERVER,
-            "meter": Command("meter:meter", "Read a smart meter, and send its signed readings."),
-            "verify": Command(
-                "proofs.verify:verify", "Check the proof of an invoice or other record, offline."
-            ),
-        },
         "For researchers: simulate markets": {
             "init": Command(
                 "simulation.init:init",
@@ -586,6 +577,15 @@ _TOP = Group(
                 "simulation.schema:schema", "Print the JSON schema of scenario files, for editors."
             ),
             "market": _MARKET,
+        },
+        "For treasurers and members: run an energy community": {
+            "community": _COMMUNITY,
+            "serve": Command("serve:serve", "Run the web app for the office and the members."),
+            "server": _SERVER,
+            "meter": Command("meter:meter", "Read a smart meter, and send its signed readings."),
+            "verify": Command(
+                "proofs.verify:verify", "Check the proof of an invoice or other record, offline."
+            ),
         },
         "For validator operators and auditors: share a ledger": {
             "node": Command(
