@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from itertools import accumulate
+from functools import cached_property
+from itertools import accumulate, product
 from random import Random
+from typing import NamedTuple
 
 from tests.support.searches import cases
 
@@ -55,6 +57,16 @@ class Home:
         return max(max(watts[minutes]) for watts in self.watts.values())
 
 
+class Event(NamedTuple):
+    """A restart of the device's counters, or a change of the source, while no message arrives."""
+
+    start_s: int
+    end_s: int
+    kind: str
+    unsaved_s: int = 0
+    """Age of the values from which the counters restart."""
+
+
 class Device:
     """A device that reads the home's meter, with two series of faults and perhaps an exchange."""
 
@@ -63,7 +75,7 @@ class Device:
         self.period_s = rng.choice([20, 20, 30, 50, 300, HOUR_S])
         self.resolution = rng.choice([100, 1000, 1000, 10_000, KWH])
         self.has_topics = rng.random() < 0.3
-        self.faults = []
+        self.faults, self.events, self._delays_ms = [], [], {}
         for hour in (2, 12):
             at_s = hour * HOUR_S + rng.randint(0, HOUR_S)
             for _ in range(rng.randint(1, 3)):
@@ -78,7 +90,24 @@ class Device:
             self._new = {register: int(first_kwh * KWH) for register in REGISTERS}
             self._new[EXPORT] = rng.choice([0, self._new[EXPORT]])
 
-    def _read_meter(self, register, at_s):
+    def add_events(self, rng):
+        """Add a restart, or a change of the source and back; half of them meet a fault."""
+        if self.period_s == 50:  # Once a minute, and each message is a little late.
+            self.period_s = 60
+            self._delays_ms = {at_s: rng.randint(1, 900) for at_s in range(60, END_S + 1, 60)}
+        kind = rng.choice(["saved", "saved", "zero", "source", "source"])
+        start_s = rng.randint(2 * HOUR_S, 16 * HOUR_S)
+        if rng.random() < 0.5:
+            start_s = rng.randint(*rng.choice(self.faults)[:2])
+        for _ in range(2 if kind == "source" else 1):
+            end_s = start_s + rng.choice([5, 120, 1000])
+            self.events.append(Event(start_s, end_s, kind, rng.choice([60, 900, 2 * HOUR_S])))
+            start_s = end_s + rng.choice([200, HOUR_S, 3 * HOUR_S])
+        if kind != "source":  # With an exchange, the total would have no lower bound.
+            self.exchange_s = None
+
+    def read_meter(self, register, at_s):
+        """Return a register's value as it would be without any restart."""
         milliwh = self._home.count_milliwh(register, at_s)
         if self.exchange_s is not None and at_s >= self.exchange_s:
             milliwh += self._new[register] - self._home.count_milliwh(register, self.exchange_s)
@@ -86,20 +115,38 @@ class Device:
             milliwh += self._home.first[register]
         return milliwh - milliwh % self.resolution
 
+    def read_counter(self, register, at_s):
+        milliwh = self.read_meter(register, at_s)
+        for event in self.events:
+            if event.kind != "source" and at_s >= event.end_s:
+                milliwh -= self.read_meter(register, event.end_s)
+                if event.kind == "saved":
+                    milliwh += self.read_meter(register, event.start_s - event.unsaved_s)
+        return milliwh
+
+    def find_fault(self, at_s):
+        if any(event.start_s <= at_s < event.end_s for event in self.events):
+            return "dropout"
+        return next((kind for start, end, kind in self.faults if start <= at_s < end), None)
+
+    @cached_property
+    def true_times_s(self):
+        return [at_s for at_s in range(0, END_S + 1, self.period_s) if not self.find_fault(at_s)]
+
     def list_messages(self):
         values = {}
         for at_s in range(0, END_S + 1, self.period_s):
-            fault = next((kind for start, end, kind in self.faults if start <= at_s < end), None)
+            fault = self.find_fault(at_s)
             if fault is None:
-                values = {register: self._read_meter(register, at_s) for register in REGISTERS}
+                values = {register: self.read_counter(register, at_s) for register in REGISTERS}
             if fault == "dropout":
                 continue
             shown = dict.fromkeys(REGISTERS, 0) if fault == "zeros" else values
-            at_ms = (START_S + at_s) * 1000
+            if sum(event.kind == "source" and event.end_s <= at_s for event in self.events) == 1:
+                shown = {key._replace(name=f"other/{key.name}"): shown[key] for key in shown}
+            at_ms = (START_S + at_s) * 1000 + self._delays_ms.get(at_s, 0)
             if self.has_topics:
-                yield from (
-                    (at_ms, {register: shown[register]}) for register in reversed(REGISTERS)
-                )
+                yield from ((at_ms, {register: shown[register]}) for register in reversed(shown))
             else:
                 yield at_ms, shown
 
@@ -114,12 +161,19 @@ def run_reader(path, device, rng):
     """Return the stored slots by their start; the program is killed during some faults."""
     kills_s = [rng.randint(start_s, end_s + 60) for start_s, end_s, _ in device.faults]
     kills_s = sorted(rng.sample(kills_s, rng.randint(0, len(kills_s))))
-    pending_s, versions = list(kills_s), {}
+    pending_s = list(kills_s)
+    changes_s = [event.end_s for event in device.events if event.kind == "source"]
+    versions = {}
     store = open_store(path)
     for at_ms, readings in device.list_messages():
         if pending_s and at_ms >= (START_S + pending_s[0]) * 1000:
             del pending_s[0]
             store.close()  # without a flush
+            store = open_store(path)
+        while changes_s and at_ms >= (START_S + changes_s[0]) * 1000:
+            del changes_s[0]
+            store.flush()
+            store.close()
             store = open_store(path)
         for energy in store.take(at_ms, readings):
             versions[energy.start_s] = versions.get(energy.start_s, 0) + 1
@@ -142,10 +196,56 @@ def test_energy_is_never_invented_and_measured_slots_are_true(seed, tmp_path):
     home = Home(rng)
     device = Device(rng, home)
     slots = run_reader(tmp_path / "meter.sqlite", device, rng)
+    check_slots(home, device, slots)
+
+
+@cases("seed", range(20), range(20, 500))
+def test_restarts_and_changes_of_source_lose_only_their_outage(seed, tmp_path):
+    rng = Random(seed)
+    home = Home(rng)
+    device = Device(rng, home)
+    device.add_events(rng)
+    check_slots(home, device, run_reader(tmp_path / "meter.sqlite", device, rng))
+
+
+def find_outage(device, event):
+    """Return the times of the true readings that enclose an event."""
+    times_s = device.true_times_s
+    # A reading in doubt needs the next one, and a kill loses the readings of the last minute.
+    before_s = [at_s for at_s in times_s if at_s < event.start_s][-2]
+    return before_s - 60, next(at_s for at_s in times_s if at_s >= event.end_s)
+
+
+def find_first_rise(device, event, register):
+    """Return the times around a register's first rise after an event, if it proves nothing.
+
+    A rise from zero, or from a saved value to beyond the old one, may come from a device that has
+    just found its meter. So may a new source's first rise.
+    """
+    _, end_s = find_outage(device, event)
+    first = device.read_counter(register, end_s)
+    for at_s in device.true_times_s:
+        if at_s > end_s and (value := device.read_counter(register, at_s)) > first:
+            old = device.read_meter(register, event.start_s)
+            is_certain = event.kind == "saved" and not first < old <= value + 10_000
+            return None if is_certain else (end_s, at_s)
+    return None
+
+
+def check_slots(home, device, slots):
     end_s = max(slots) + SLOT_S
-    assert list(slots) == list(range(0, end_s, SLOT_S))
+    outages = [find_outage(device, event) for event in device.events]
+    changes = outages if any(event.kind == "source" for event in device.events) else []
+    healthy = list_healthy_slots(home, device)
+    # Around a change, a slot has no reading until one source has counted all of it.
+    missing = set(range(0, end_s, SLOT_S)).difference(slots)
+    changed = set(list_overlapping_slots(changes))
+    assert (missing - changed).isdisjoint(healthy) if changes else not missing
     step_wh = max(10, device.resolution // 1000)
     period_s = device.period_s
+    unnoticed = list_overlapping_slots(
+        find_outage(device, event) for event in device.events if is_hidden(device, event)
+    )
 
     for direction in Direction:
         by_start = {at_s: getattr(slot, f"{direction}_wh") for at_s, slot in slots.items()}
@@ -154,10 +254,11 @@ def test_energy_is_never_invented_and_measured_slots_are_true(seed, tmp_path):
         total_wh = sum(by_start.values())
         assert total_wh <= home.count_wh(direction, 0, end_s + period_s) + 4 * step_wh
         if device.exchange_s is None:
-            assert total_wh >= home.count_wh(direction, 0, end_s - period_s) - 2 * step_wh
+            least_wh = home.count_wh(direction, 0, end_s - period_s) - 2 * step_wh
+            assert total_wh >= least_wh - count_outage_wh(device, direction, changed)
 
         for at_s, slot in slots.items():
-            if slot.quality is Quality.MEASURED:
+            if slot.quality is Quality.MEASURED and at_s not in unnoticed:
                 # A catch-up hides behind a load that starts at the same moment, up to one message.
                 ends_s = [end for start, end, _ in device.faults if start <= at_s + SLOT_S < end]
                 peak_w = home.find_peak_w(at_s - 60, max([at_s + SLOT_S, *ends_s]) + 60)
@@ -167,8 +268,44 @@ def test_energy_is_never_invented_and_measured_slots_are_true(seed, tmp_path):
     if device.resolution < KWH:
         assert end_s >= END_S - 2 * period_s - 2 * SLOT_S
     if period_s <= 60:
-        for at_s in list_healthy_slots(home, device):
+        for at_s in healthy:
             assert at_s >= end_s or slots[at_s].quality is Quality.MEASURED, at_s
+
+
+def list_overlapping_slots(periods):
+    return [
+        at_s
+        for start_s, end_s in periods
+        for at_s in range(start_s // SLOT_S * SLOT_S, end_s, SLOT_S)
+    ]
+
+
+def is_hidden(device, event):
+    """Return whether a restart leaves no trace, because no register is lower afterwards."""
+    start_s, end_s = find_outage(device, event)
+    return event.kind == "saved" and all(
+        device.read_counter(register, end_s) >= device.read_counter(register, start_s) - 10_000
+        for register in REGISTERS
+    )
+
+
+def count_outage_wh(device, direction, changed):
+    """Return by how much the registers rose in outages and in the slots of a change."""
+    milliwh = 0
+    for register in REGISTERS:
+        if register.direction is direction:
+            periods = [(at_s, at_s + SLOT_S) for at_s in changed]
+            periods += [find_outage(device, event) for event in device.events]
+            periods += filter(
+                None, (find_first_rise(device, event, register) for event in device.events)
+            )
+            counted_s = 0
+            for start_s, end_s in sorted(periods):
+                if end_s > counted_s:
+                    milliwh += device.read_meter(register, end_s)
+                    milliwh -= device.read_meter(register, max(start_s, counted_s))
+                    counted_s = end_s
+    return milliwh / 1000
 
 
 def list_healthy_slots(home, device):
@@ -180,11 +317,15 @@ def list_healthy_slots(home, device):
         rise_wh = sum(home.count_wh(direction, start_s + 90, end_s - 90) for direction in Direction)
         return rise_wh > 9 * max(10, device.resolution // 1000)
 
+    periods = [fault[:2] for fault in device.faults + device.events]
+    for event, register in product(device.events, REGISTERS):
+        if (rise := find_first_rise(device, event, register)) and event.kind == "saved":
+            periods.append((rise[1], rise[1]))
     return [
         at_s
         for at_s in range(0, END_S, SLOT_S)
         if all(
             has_counted(at_s + SLOT_S, start_s) or has_counted(end_s, at_s)
-            for start_s, end_s, _ in device.faults
+            for start_s, end_s in periods
         )
     ]

@@ -61,8 +61,9 @@ def describe_status(
         yield "Pending", f"{store.count_waiting()} readings"
     for problem in store.get_problems():
         yield "Problem" if is_running else "Last problem", problem
-    if warning := store.get_register_warning():
-        yield "Warning", warning
+    for warning in (store.get_register_warning(), store.get_resolution_warning()):
+        if warning:
+            yield "Warning", warning
     since_s = last_s - _WARNING_DAYS * SECONDS_PER_DAY
     if late := store.count_outcomes(TOO_LATE, since_s):
         text = (

@@ -6,15 +6,18 @@ module uses neither a clock nor storage.
 
 from __future__ import annotations
 
+from math import gcd
 from typing import NamedTuple
 
 from gridpact.core.units import MS_PER_DAY, MS_PER_S
 
 MILLIWH_PER_WH = 1000
-_W_MS_PER_MILLIWH = 3600
 
-MAX_MEASURED_GAP_MS = 60_000
-"""A slot boundary counts as measured if the readings around it are at most this far apart."""
+MAX_MEASURED_GAP_MS = 70_000
+"""A slot boundary counts as measured if the readings around it are at most this far apart.
+
+Many devices report once a minute, and each message is delayed by a different time.
+"""
 MAX_GAP_MS = 31 * MS_PER_DAY
 """Energy of a longer gap is assigned to no slot, since interpolating it would be meaningless."""
 NOISE_MILLIWH = 10 * MILLIWH_PER_WH
@@ -44,14 +47,25 @@ class RegisterState(NamedTuple):
     """Time of the latest reading in which this register rose."""
     alive_ms: int = 0
     """Time at which any register of the meter had last risen when `last` was read."""
-    resolution_milliwh: int = MAX_STEP_MILLIWH
-    """Unit of the last digit, judging by the two latest values."""
+    resolution_milliwh: int = 0
+    """Greatest common divisor of the two latest values; 0 until the register has risen."""
     replaced_ms: int = 0
     """Time at which the meter was last found to be replaced."""
     former: RegisterState | None = None
     """The state before that replacement, in case the old value returns."""
     period_ms: int = 0
     """Time between the two latest readings."""
+    saved_milliwh: int = 0
+    """A value a little below `last` that the register shows since a restart; otherwise 0."""
+    candidate: Sample | None = None
+    """The reading from which a new meter would count: where a doubtful value first appeared."""
+    joined_ms: int = 0
+    """Time of the first reading after a change of the source; 0 if there was no change."""
+
+    @property
+    def is_retired(self) -> bool:
+        """Whether the register belongs to a source that is no longer read."""
+        return self.last.at_ms == 0
 
     @property
     def seen_ms(self) -> int:
@@ -94,13 +108,7 @@ class Limits(NamedTuple):
 
 def start_tracking(sample: Sample, total_milliwh: int, limits: Limits) -> Update:
     """Start tracking a register from its first reading."""
-    state = RegisterState(
-        sample,
-        total_milliwh,
-        moved_ms=sample.at_ms,
-        alive_ms=sample.at_ms,
-        resolution_milliwh=find_resolution(sample.milliwh),
-    )
+    state = RegisterState(sample, total_milliwh, moved_ms=sample.at_ms, alive_ms=sample.at_ms)
     is_on_boundary = sample.at_ms % (limits.length_s * MS_PER_S) == 0
     boundary = Boundary(sample.at_ms // MS_PER_S, total_milliwh, estimated=False, lost=False)
     return Update(state, (boundary,) if is_on_boundary else ())
@@ -119,25 +127,20 @@ def backdate(state: RegisterState, at_ms: int) -> RegisterState:
     return state._replace(
         last=Sample(at_ms, state.last.milliwh),
         suspect=None,
+        candidate=None,
         moved_ms=min(state.moved_ms, at_ms),
         alive_ms=min(state.alive_ms, at_ms),
+        joined_ms=min(state.joined_ms, at_ms),
         replaced_ms=0 if is_replaced_later else state.replaced_ms,
         former=None if is_replaced_later else state.former,
     )
 
 
-def is_plausible(before: Sample, after: Sample, limits: Limits) -> bool:
-    """Return whether the change between two readings is physically plausible."""
-    most_milliwh = limits.highest_w * (after.at_ms - before.at_ms) // _W_MS_PER_MILLIWH
-    return -NOISE_MILLIWH <= after.milliwh - before.milliwh <= MAX_STEP_MILLIWH + most_milliwh
-
-
-def find_resolution(*values_milliwh: int) -> int:
-    """Return the largest power of ten, up to 1 kWh, that divides all values."""
-    resolution = MAX_STEP_MILLIWH
-    while any(milliwh % resolution for milliwh in values_milliwh):
-        resolution //= 10
-    return resolution
+def skip_gap(state: RegisterState, first: Sample, limits: Limits) -> Update:
+    """Continue from a reading without counting its difference from the last one."""
+    # The device may have been frozen ever since the meter last moved.
+    gap = redistribute(state, state.alive_ms, Sample(first.at_ms, state.last.milliwh), limits)
+    return gap._replace(state=gap.state._replace(last=first, lost=True))
 
 
 def redistribute(state: RegisterState, since_ms: int, sample: Sample, limits: Limits) -> Update:
@@ -157,10 +160,12 @@ def advance(state: RegisterState, sample: Sample, limits: Limits) -> Update:
         last=Sample(sample.at_ms, milliwh),
         total_milliwh=state.total_milliwh + increase,
         suspect=None,
+        candidate=None,
         period_ms=span_ms,
     )
     if increase:
-        resolution = find_resolution(before.milliwh, milliwh)
+        # Behind a factor, a step is no power of ten. A rise from zero says nothing about it.
+        resolution = gcd(before.milliwh, milliwh) if before.milliwh else 0
         advanced = advanced._replace(moved_ms=sample.at_ms, resolution_milliwh=resolution)
     first_ms = before.at_ms // length_ms * length_ms + length_ms
     if first_ms > sample.at_ms:

@@ -83,6 +83,7 @@ class _Service:
         self._overview: Overview | None = None
         """Cached overview, recomputed on first use after a slot has ended."""
         self._has_reading = False
+        self._has_resolution_warning = False
         self._message_arrived = asyncio.Event()
         device, settings = meter.device, meter.settings
         feed = OutlookFeed(self._health) if device and settings.mqtt.publish else None
@@ -172,6 +173,9 @@ class _Service:
             self._health.report("registers", fault)
         else:
             self._health.clear("registers", "The registers are plausible again.")
+        if not self._has_resolution_warning and (warning := self._store.get_resolution_warning()):
+            self._has_resolution_warning = True
+            self._log(warning)
         for slot in slots:
             self._log(self._format_slot(slot))
         if slots and self._uploader is not None:

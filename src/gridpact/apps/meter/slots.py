@@ -42,5 +42,6 @@ def compute_slot_energy(
         sums[register.direction] += boundary.total_milliwh // MILLIWH_PER_WH - first
     is_estimated = [boundary.estimated or boundary.lost for boundary in after.values()]
     is_estimated += [boundary.estimated for boundary in before.values()]
-    quality = Quality.ESTIMATED if silent or any(is_estimated) else Quality.MEASURED
+    is_incomplete = silent or before.keys() != after.keys()
+    quality = Quality.ESTIMATED if is_incomplete or any(is_estimated) else Quality.MEASURED
     return SlotEnergy(start_s, sums[Direction.IMPORT], sums[Direction.EXPORT], quality)

@@ -22,10 +22,11 @@ from gridpact.apps.meter.registers import (
     RegisterState,
     Sample,
     backdate,
+    redistribute,
     rewind,
 )
 from gridpact.apps.meter.slots import Register, compute_slot_energy
-from gridpact.apps.meter.tracking import describe_fault, track_message
+from gridpact.apps.meter.tracking import describe_fault, describe_resolution, track_message
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Quality
 from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
@@ -127,6 +128,8 @@ class MeterStore:
             raise StoreError(f"{path}: {text}") from error
         self._states = self._load_states()
         self._written_ms: dict[Register, int] = {}
+        self._reported: set[Register] = set()
+        """The registers read since the file was opened, which all belong to one source."""
 
     def _create_tables(self) -> None:
         execute = self._database.execute
@@ -170,6 +173,12 @@ class MeterStore:
         for register in migrated:
             alive_ms = max(state.moved_ms for state in states.values())
             states[register] = states[register]._replace(alive_ms=alive_ms)
+        # Before version 0.7, a register was not retired when another one took its place.
+        starts = execute("SELECT direction, min(at_s) FROM edges GROUP BY direction, name")
+        for direction, start_s in starts.fetchall():
+            for register, state in states.items():
+                if register.direction == direction and state.seen_ms < start_s * MS_PER_S:
+                    states[register] = backdate(state, 0)
         return states
 
     def flush(self) -> None:
@@ -188,11 +197,22 @@ class MeterStore:
         """Return all registers that were ever read."""
         return set(self._states)
 
-    def retire(self, registers: Iterable[Register]) -> None:
-        """Stop waiting for registers that the settings no longer name; their totals are kept."""
-        for register in registers:
-            # Dated 0, it is not silent, and if it returns, its gap is assigned to no slot.
-            self._states[register] = backdate(self._states[register], 0)
+    def retire(self, registers: Iterable[Register]) -> list[SlotEnergy]:
+        """Stop waiting for registers that are no longer read; their totals are kept.
+
+        Returns:
+            The slots that no longer count as measured.
+        """
+        boundaries: list[tuple[Register, Boundary]] = []
+        retired = {register: self._states[register] for register in registers}
+        for register, state in retired.items():
+            # Its device may have been frozen, and no catch-up will correct those slots now.
+            update = redistribute(state, state.alive_ms, state.last, self._limits)
+            boundaries += [(register, boundary) for boundary in update.boundaries]
+        slots = self._write(boundaries, ()) if boundaries else []
+        for register, state in retired.items():
+            self._states[register] = backdate(state, 0)
+        return slots
 
     def close(self) -> None:
         """Close the file."""
@@ -204,19 +224,47 @@ class MeterStore:
         Returns:
             The slots whose energy is newly known or has changed.
         """
+        superseded = self._find_superseded(readings)
+        if any(at_ms < self._states[register].last.at_ms for register in superseded):
+            return []  # The previous source has counted this time.
+        slots = self.retire(superseded)
+        self._reported.update(readings)
         boundaries: list[tuple[Register, Boundary]] = []
         remarks = []
+        is_urgent = False
         for register, update in track_message(self._states, at_ms, readings, self._limits).items():
+            # No later reading includes the value from which a register counts after a break.
+            if before := self._states.get(register):
+                is_urgent |= before.saved_milliwh != update.state.saved_milliwh
+                is_urgent |= before.candidate is None and update.state.candidate is not None
             self._states[register] = update.state
             boundaries += [(register, boundary) for boundary in update.boundaries]
             if update.warning:
                 remarks.append((at_ms // MS_PER_S, f"{register.name}: {update.warning}"))
         # With one MQTT topic for each register, the first topic's write lacks the others' values.
         ages_ms = (abs(at_ms - self._written_ms.get(register, 0)) for register in readings)
-        if boundaries or remarks or max(ages_ms, default=0) >= WRITE_INTERVAL_MS:
+        if is_urgent or boundaries or remarks or max(ages_ms, default=0) >= WRITE_INTERVAL_MS:
             self._written_ms = {name: state.seen_ms for name, state in self._states.items()}
-            return self._write(boundaries, remarks)
-        return []
+            slots += self._write(boundaries, remarks)
+        return slots
+
+    def _find_superseded(self, readings: Mapping[Register, int]) -> list[Register]:
+        """Return the registers of earlier runs whose place a new or retired register takes.
+
+        Only a restart changes the source. Both sources may read the same meter under different
+        names, so they must never count the same time.
+        """
+        directions = {
+            register.direction
+            for register in readings
+            if register not in self._states or self._states[register].is_retired
+        }
+        absent = self._states.keys() - self._reported - readings.keys()
+        return [register for register in absent if register.direction in directions]
+
+    def get_resolution_warning(self) -> str:
+        """Return a warning if the meter counts too coarsely for slots, or an empty string."""
+        return describe_resolution(self._states)
 
     def get_fault(self) -> str:
         """Return why the latest messages are no news of the meter, or an empty string."""
@@ -233,6 +281,8 @@ class MeterStore:
         query = "SELECT {} FROM edges WHERE direction = ? AND name = ? AND at_s <= ?".format
         columns = "max(at_s), total_milliwh, estimated, lost"
         for register, state in self._states.items():
+            if state.is_retired:
+                continue
             row = self._database.execute(query(columns), (*register, last_s)).fetchone()
             if row[0] is not None:
                 self._states[register] = rewind(

@@ -2,7 +2,8 @@
 
 A device that has lost its meter sends zeros or repeats a value. An impossible value therefore
 counts as silence until it rises, which only a meter's value does. A repeated value is believed
-until the register catches up. This module uses neither a clock nor storage.
+until the register catches up. Where a reading has two explanations, the one with less energy
+holds. This module uses neither a clock nor storage.
 """
 
 from __future__ import annotations
@@ -10,26 +11,33 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from gridpact.apps.meter.plausibility import (
+    HOUR_MS,
+    MINUTE_MS,
+    can_continue,
+    find_tolerance,
+    has_counted,
+    is_impossible,
+    is_plausible,
+    is_return,
+    is_saved_value,
+)
 from gridpact.apps.meter.registers import (
     MAX_MEASURED_GAP_MS,
     MAX_STEP_MILLIWH,
-    NOISE_MILLIWH,
     Limits,
     RegisterState,
     Sample,
     Update,
     advance,
-    find_resolution,
     format_kwh,
-    is_plausible,
     redistribute,
+    skip_gap,
     start_tracking,
 )
 from gridpact.apps.meter.slots import Register
 from gridpact.core.units import MS_PER_DAY
 
-_MINUTE_MS = 60_000
-_HOUR_MS = 60 * _MINUTE_MS
 _MAX_PERIOD_MS = 330_000
 """Longest interval in which a starting load is told from a catch-up; Tasmota's is 300 s."""
 
@@ -54,17 +62,22 @@ def track_message(
     """Process the readings of one message; those that are not new have no update."""
     updates, samples = {}, {}
     for register, milliwh in readings.items():
-        if register not in states:
-            # The successor of a retired register counts from 0, so that the totals do not jump.
-            is_successor = any(state.last.at_ms == 0 for state in states.values())
-            total_milliwh = 0 if is_successor else milliwh
-            updates[register] = start_tracking(Sample(at_ms, milliwh), total_milliwh, limits)
-        elif at_ms > states[register].seen_ms:
-            samples[register] = Sample(at_ms, milliwh)
+        state, sample = states.get(register), Sample(at_ms, milliwh)
+        if state is None or state.is_retired:
+            updates[register] = _join(states, register, sample, limits)
+        elif at_ms > state.seen_ms:
+            updates[register] = _follow_restart(state, sample, limits)
+            state = updates[register].state
+            if at_ms > state.last.at_ms:
+                # A saved value that stands still is tracked like a repetition of the last one.
+                is_saved = 0 < milliwh == state.saved_milliwh
+                samples[register] = Sample(at_ms, state.last.milliwh) if is_saved else sample
     if samples:
+        states = {**states, **{register: updates[register].state for register in samples}}
         meter = _assess_meter(states, at_ms, samples, limits)
         for register, sample in samples.items():
-            updates[register] = _track(states[register], sample, meter, limits)
+            update = _track(states[register], sample, meter, limits)
+            updates[register] = updates[register].then(update)
     current = {**states, **{register: update.state for register, update in updates.items()}}
     moved_ms = max((state.moved_ms for state in current.values()), default=0)
     for register, update in updates.items():
@@ -82,8 +95,8 @@ def describe_fault(states: Mapping[Register, RegisterState], limits: Limits) -> 
         if (
             suspect is not None
             and suspect.at_ms - state.last.at_ms > MAX_MEASURED_GAP_MS
-            and newest_ms - suspect.at_ms <= _HOUR_MS
-            and _is_impossible(state, suspect, limits)
+            and newest_ms - suspect.at_ms <= HOUR_MS
+            and is_impossible(state, suspect, limits)
         ):
             return (
                 f"{register.name} shows a value that cannot follow "
@@ -98,6 +111,54 @@ def describe_fault(states: Mapping[Register, RegisterState], limits: Limits) -> 
     return ""
 
 
+def describe_resolution(states: Mapping[Register, RegisterState]) -> str:
+    """Return a warning if the meter counts in steps of 1 kWh or more, or an empty string."""
+    # A register that rests still has the resolution of the time when it last rose.
+    risen = [state for state in states.values() if state.resolution_milliwh]
+    latest = max(risen, key=lambda state: state.moved_ms, default=None)
+    if latest is None or latest.is_retired or latest.resolution_milliwh < MAX_STEP_MILLIWH:
+        return ""
+    return (
+        "The meter counts in steps of 1 kWh or more, so each slot can be wrong by a whole step. "
+        "Let it send decimal places; a German meter does so once you have entered its PIN."
+    )
+
+
+def _join(
+    states: Mapping[Register, RegisterState], register: Register, sample: Sample, limits: Limits
+) -> Update:
+    """Start a new register, or a retired one, whose rise since then others have counted."""
+    if not any(state.is_retired for state in states.values()):
+        return start_tracking(sample, sample.milliwh, limits)
+    # After a change of the source, a first value is no energy, so that the totals do not jump.
+    total_milliwh = states[register].total_milliwh if register in states else 0
+    update = start_tracking(sample, total_milliwh, limits)
+    boundaries = tuple(boundary._replace(lost=True) for boundary in update.boundaries)
+    return Update(update.state._replace(lost=not boundaries, joined_ms=sample.at_ms), boundaries)
+
+
+def _follow_restart(state: RegisterState, sample: Sample, limits: Limits) -> Update:
+    """Continue from a saved value once the register counts on from it.
+
+    A device may also show its saved value only until it finds its meter. A jump from there to the
+    last value or beyond therefore counts from the last value.
+    """
+    saved_milliwh = state.saved_milliwh
+    if 0 < saved_milliwh < sample.milliwh:
+        if sample.milliwh < state.last.milliwh:
+            saved = Sample(state.last.at_ms, saved_milliwh)
+            return Update(state._replace(last=saved, suspect=None, saved_milliwh=0))
+        return Update(state._replace(lost=True, saved_milliwh=0))
+    if sample.milliwh == saved_milliwh or not is_saved_value(state, sample, limits):
+        return Update(state)
+    warning = (
+        f"the register fell from {format_kwh(state.last.milliwh)} to {format_kwh(sample.milliwh)}, "
+        "as after a restart from a saved value; the energy between these readings may be missing"
+    )
+    gap = skip_gap(state, Sample(sample.at_ms, state.last.milliwh), limits)
+    return Update(gap.state._replace(saved_milliwh=sample.milliwh), gap.boundaries, warning)
+
+
 def _assess_meter(
     states: Mapping[Register, RegisterState],
     at_ms: int,
@@ -108,40 +169,36 @@ def _assess_meter(
     is_lost = False
     for register, state in states.items():
         sample = samples.get(register, state.suspect)
-        if sample and at_ms - sample.at_ms <= _HOUR_MS and _is_impossible(state, sample, limits):
+        if sample and at_ms - sample.at_ms <= HOUR_MS and is_impossible(state, sample, limits):
             is_lost = True
-            if _has_counted(state.suspect, sample, limits):
+            if has_counted(state.candidate, sample, limits):
                 replaced_ms = at_ms
     moved_ms = max(state.moved_ms for state in states.values())
-    return _Meter(moved_ms, replaced_ms, is_lost, is_partial=len(samples) < len(states))
+    in_use = sum(not state.is_retired for state in states.values())
+    return _Meter(moved_ms, replaced_ms, is_lost, is_partial=len(samples) < in_use)
 
 
 def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) -> Update:
     """Process the next reading of one register."""
     suspect = state.suspect
-    if state.former is not None and _is_return(state, sample, limits):
+    if state.former is not None and is_return(state, sample, limits):
         return _resume_former(state.former, sample, limits)
     if state.last.at_ms < meter.replaced_ms:
-        # The new meter has just shown this register's value, so a zero means that it is lost again.
-        shown_ms = meter.replaced_ms - MAX_MEASURED_GAP_MS
-        if suspect and suspect.at_ms >= shown_ms and sample.milliwh == 0 < suspect.milliwh:
-            update = _replace_meter(state, suspect, meter.replaced_ms, limits)
-            return update._replace(state=update.state._replace(suspect=sample))
         return _replace_meter(state, sample, meter.replaced_ms, limits)
-    if not _can_continue(state, sample, limits):
-        return Update(state._replace(suspect=sample))
+    if not can_continue(state, sample, limits):
+        return _doubt(state, sample)
     # A new meter's value may be plausible by chance, so wait for the register that is impossible.
     # If only this one keeps counting for an hour, the other one has failed alone.
     if meter.is_lost:
-        if suspect is None or not _has_counted(suspect, sample, limits):
-            return Update(state._replace(suspect=sample))
-        if sample.at_ms - suspect.at_ms < _HOUR_MS:
+        if suspect is None or not has_counted(suspect, sample, limits):
+            return _doubt(state, sample)
+        if sample.at_ms - suspect.at_ms < HOUR_MS:
             return Update(state)
     if suspect is None:
         return _accept(state, sample, meter, limits)
-    if not _can_continue(state, suspect, limits) or not is_plausible(suspect, sample, limits):
+    if not can_continue(state, suspect, limits) or not is_plausible(suspect, sample, limits):
         warning = f"ignored an implausible reading of {format_kwh(suspect.milliwh)}"
-        if minutes := (suspect.at_ms - state.last.at_ms) // _MINUTE_MS:
+        if minutes := (suspect.at_ms - state.last.at_ms) // MINUTE_MS:
             warning += f"; the last valid one was {minutes} min older"
         ignored = Update(state._replace(suspect=None), warning=warning)
     elif suspect.milliwh > state.last.milliwh:
@@ -151,12 +208,20 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
     return ignored.then(_accept(ignored.state, sample, meter, limits))
 
 
+def _doubt(state: RegisterState, sample: Sample) -> Update:
+    """Hold back a reading that may be a new meter's; zeros and repetitions are no news of it."""
+    candidate = state.candidate
+    if sample.milliwh and (candidate is None or sample.milliwh != candidate.milliwh):
+        candidate = sample
+    return Update(state._replace(suspect=sample, candidate=candidate))
+
+
 def _accept(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) -> Update:
     """Count a reading, unless it may be a catch-up, which only the next reading can tell."""
     increase = sample.milliwh - state.last.milliwh
     since_ms = state.moved_ms if meter.is_partial else state.alive_ms
     has_rested = state.last.at_ms - since_ms > MAX_MEASURED_GAP_MS
-    is_catch_up = has_rested and increase > _get_tolerance(state, sample)
+    is_catch_up = (has_rested or _is_unproven(state)) and increase > find_tolerance(state, sample)
     if is_catch_up or not is_plausible(state.last, sample, limits):
         return Update(state._replace(suspect=sample))
     # A battery covers a night. After a whole day, the device may never find its meter again.
@@ -177,12 +242,15 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
         since_ms = state.moved_ms
     # A load that has just started draws about as much in the next interval. A catch-up does not.
     next_ms = sample.at_ms - rise.at_ms
-    period_ms = min(rise.at_ms - state.last.at_ms, next_ms, state.period_ms)
+    period_ms = min(rise.at_ms - state.last.at_ms, next_ms, state.period_ms or next_ms)
     load_milliwh = max(0, sample.milliwh - rise.milliwh) * period_ms // next_ms
-    is_load = increase <= _get_tolerance(state, rise) + load_milliwh * 3 // 2
-    if state.last.at_ms - since_ms <= MAX_MEASURED_GAP_MS or (
-        is_load and next_ms <= _MAX_PERIOD_MS
-    ):
+    is_load = increase <= find_tolerance(state, rise) + load_milliwh * 3 // 2
+    is_certain_load = is_load and next_ms <= _MAX_PERIOD_MS
+    if _is_unproven(state) and not is_certain_load:
+        # The new source may have been frozen while the old one counted this energy.
+        update = skip_gap(state, rise, limits)
+        update = update._replace(state=update.state._replace(moved_ms=rise.at_ms))
+    elif is_certain_load or state.last.at_ms - since_ms <= MAX_MEASURED_GAP_MS:
         update = advance(state, rise, limits)
     elif is_load:  # A rise over a long interval can hide a catch-up, so the zeros are in doubt.
         update = redistribute(state, since_ms, state.last, limits)
@@ -190,7 +258,7 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
     else:
         update = redistribute(state, since_ms, rise, limits)
         if update.boundaries:
-            minutes = (rise.at_ms - since_ms) // _MINUTE_MS
+            minutes = (rise.at_ms - since_ms) // MINUTE_MS
             warning = (
                 f"the register stood still for {minutes} minutes and then rose by "
                 f"{format_kwh(increase)} at once; the slots of that time are estimated"
@@ -199,28 +267,35 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
     return update.then(advance(update.state, sample, limits))
 
 
+def _is_unproven(state: RegisterState) -> bool:
+    """Return whether the meter has not been seen to count since a change of the source."""
+    # With one MQTT topic for each register, the first readings arrive one after the other.
+    is_still = state.alive_ms - state.joined_ms <= MAX_MEASURED_GAP_MS
+    return is_still and state.moved_ms == state.joined_ms > 0
+
+
 def _replace_meter(
     state: RegisterState, sample: Sample, replaced_ms: int, limits: Limits
 ) -> Update:
     """Continue with a new meter's register, whose first value is no energy."""
-    first = (
-        state.suspect if state.suspect and _has_counted(state.suspect, sample, limits) else sample
-    )
+    first = state.candidate
+    if first is None or (sample.milliwh and not has_counted(first, sample, limits)):
+        first = sample
     warning = (
         f"the meter was reset or replaced, and the register went from "
         f"{format_kwh(state.last.milliwh)} to {format_kwh(first.milliwh)}; "
         "the energy between these readings is missing"
     )
-    # The old meter may have been lost ever since it last moved.
-    gap = redistribute(state, state.alive_ms, Sample(first.at_ms, state.last.milliwh), limits)
+    gap = skip_gap(state, first, limits)
     new = gap.state._replace(
-        last=first,
-        lost=True,
+        saved_milliwh=0,
         moved_ms=first.at_ms,
         replaced_ms=replaced_ms,
-        former=state._replace(suspect=None, former=None),
+        former=state._replace(suspect=None, candidate=None, former=None),
     )
-    return gap._replace(warning=warning).then(redistribute(new, first.at_ms, sample, limits))
+    is_zero = sample.milliwh < first.milliwh
+    update = _doubt(new, sample) if is_zero else redistribute(new, first.at_ms, sample, limits)
+    return gap._replace(warning=warning).then(update)
 
 
 def _resume_former(former: RegisterState, sample: Sample, limits: Limits) -> Update:
@@ -230,42 +305,3 @@ def _resume_former(former: RegisterState, sample: Sample, limits: Limits) -> Upd
         "the slots since then are estimated"
     )
     return redistribute(former, former.alive_ms, sample, limits)._replace(warning=warning)
-
-
-def _can_continue(state: RegisterState, sample: Sample, limits: Limits) -> bool:
-    """Return whether a reading can come from the same meter, even if its value was frozen."""
-    since_ms = state.moved_ms
-    if state.last.milliwh == 0:  # The device may not have found its meter until now.
-        since_ms = max(state.last.at_ms, sample.at_ms - _HOUR_MS)
-    return is_plausible(Sample(since_ms, state.last.milliwh), sample, limits)
-
-
-def _is_return(state: RegisterState, sample: Sample, limits: Limits) -> bool:
-    """Return whether a reading fits the meter that was replaced today better than the new one."""
-    former = state.former
-    if former is None or state.last.at_ms - state.replaced_ms > MS_PER_DAY:
-        return False
-    # After a long gap, the step from a low value back to the old one is plausible too.
-    is_step_back = state.last.milliwh < former.last.milliwh and (
-        sample.milliwh == former.last.milliwh
-        or sample.milliwh - state.last.milliwh > MAX_STEP_MILLIWH
-    )
-    is_break = is_step_back or not _can_continue(state, sample, limits)
-    # A lost meter's zeros also fit an old register that never counted.
-    return is_break and sample.milliwh > 0 and _can_continue(former, sample, limits)
-
-
-def _is_impossible(state: RegisterState, sample: Sample, limits: Limits) -> bool:
-    return not _can_continue(state, sample, limits) and not _is_return(state, sample, limits)
-
-
-def _has_counted(first: Sample | None, sample: Sample, limits: Limits) -> bool:
-    """Return whether a value has risen like a meter's; a rise from zero proves nothing."""
-    if first is None:
-        return False
-    return 0 < first.milliwh < sample.milliwh and is_plausible(first, sample, limits)
-
-
-def _get_tolerance(state: RegisterState, sample: Sample) -> int:
-    """Return the largest rise that needs no explanation: one step of the register's last digit."""
-    return max(NOISE_MILLIWH, min(state.resolution_milliwh, find_resolution(sample.milliwh)))

@@ -175,3 +175,10 @@ def test_a_shelly_that_adds_up_phases_is_remarked_once(run, message, names, rema
     outcome = run(lambda _: [message], range(16), names)
     assert sum("Shelly" in line for line in outcome.log) == remarks
     assert (list(outcome.slots), outcome.problems) == ([0], [])
+
+
+@pytest.mark.parametrize(("step_kwh", "warnings"), [(1, 1), (0.1, 0)])
+def test_whole_kwh_get_one_warning_in_the_log_and_the_status(run, step_kwh, warnings):
+    outcome = run(lambda minute: [{"E_in": 8000 + minute // 10 * step_kwh, "E_out": 0}], range(46))
+    assert sum("PIN" in line for line in outcome.log) == outcome.status.count("PIN") == warnings
+    assert outcome.problems == []

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shutil
+import sqlite3
 from contextlib import closing
 from datetime import UTC
 
@@ -19,6 +21,7 @@ LIMITS = Limits(900, 100_000)
 START_S = 1_699_999_200
 DAY, NIGHT = Register(Direction.IMPORT, "day"), Register(Direction.IMPORT, "night")
 EXPORT = Register(Direction.EXPORT, "sun")
+OTHER = Register(Direction.IMPORT, "day, as another source names it")
 
 
 @pytest.fixture
@@ -30,9 +33,9 @@ def store(tmp_path):
 
 def record(store, at_s, **kwh):
     """Record readings by register name, `at_s` seconds after the start of the first slot."""
-    names = {"day": DAY, "night": NIGHT, "sun": EXPORT}
+    names = {"day": DAY, "night": NIGHT, "sun": EXPORT, "other": OTHER}
     readings = {names[name]: round(value * 1e6) for name, value in kwh.items()}
-    return store.take((START_S + at_s) * 1000, readings)
+    return store.take(round((START_S + at_s) * 1000), readings)
 
 
 def list_slots(store):
@@ -152,8 +155,7 @@ def test_frozen_slots_are_estimated_and_sent_again(store, end_s):
     feed(store, end_s, 5420, draw_900_w)
     assert list_slots(store) == [(n, 225, 0, n * 900 > end_s) for n in range(6)]
     assert store.waiting(1)[0][1:] == (2, None)
-    rows = describe_status(store, UTC, is_running=True, has_market=False)
-    assert [label for label, _ in rows].count("Warning") == 1
+    assert count_warnings(store) == 1
 
 
 def test_register_that_freezes_alone_is_estimated(store):
@@ -172,9 +174,121 @@ def test_home_that_draws_nothing_for_hours_stays_measured(store, period_s):
     assert store.remarks(0) == []
 
 
-def test_register_with_whole_kwh_stays_measured(store):
-    feed(store, 0, 9001, lambda at_s: {"day": 8000 + at_s // 4000})
-    assert list_slots(store) == [(n, 1000 * (n in {4, 8}), 0, True) for n in range(10)]
+def count_warnings(store):
+    rows = describe_status(store, UTC, is_running=True, has_market=False)
+    return [label for label, _ in rows].count("Warning")
+
+
+def sum_import_wh(store):
+    return sum(slot[1] for slot in list_slots(store))
+
+
+def test_register_with_whole_kwh_stays_measured_with_a_warning_until_it_has_decimals(store):
+    feed(store, 0, 9001, lambda at_s: {"day": 8000 + at_s // 4000, "sun": 700 + (at_s > 20)})
+    assert [slot[1::2] for slot in list_slots(store)] == [
+        (1000 * (n in {4, 8}), True) for n in range(10)
+    ]
+    assert count_warnings(store) == 1
+    feed(store, 9020, 9100, lambda at_s: draw_900_w(at_s) | {"sun": 701})
+    assert not store.get_resolution_warning()
+
+
+@pytest.mark.parametrize("step_kwh", [0.04, 2.5, 40])
+def test_steps_behind_a_factor_are_counted(store, step_kwh):
+    """The register takes a step every 40 minutes."""
+    feed(store, 0, 18_001, lambda at_s: {"day": step_kwh * (201 + at_s // 2400)})
+    assert sum_import_wh(store) == 7 * 1000 * step_kwh
+    assert bool(store.get_resolution_warning()) == (step_kwh >= 1)
+    assert {slot[3] for slot in list_slots(store)[4:16]} == {step_kwh < 1}
+
+
+@pytest.mark.parametrize(("period_s", "is_measured"), [(60, True), (120, False)])
+def test_device_that_reports_once_a_minute_with_jitter_is_measured(store, period_s, is_measured):
+    for number, at_s in enumerate(range(0, 9001, period_s)):
+        record(store, at_s + 1 + number % 2 * 3, **draw_900_w(at_s))
+    assert {slot[3] for slot in list_slots(store)} == {is_measured}
+
+
+@pytest.mark.parametrize("fall_kwh", [0.1, 1, 60, 8000.25])
+@pytest.mark.parametrize("is_read", [True, False], ids=["steadily", "with a long gap"])
+def test_restart_from_a_lower_value_loses_only_the_outage(store, fall_kwh, is_read):
+    """The register passes its old value later, which must not look like a return to it."""
+
+    def read(at_s):
+        return {"day": draw_900_w(at_s)["day"] - fall_kwh, "sun": 700}
+
+    feed(store, 0, 1001, draw_900_w)
+    feed(store, 1120, 1200, read)
+    feed(store, 1200 if is_read else 10_800, 18_001, read)
+    assert sum_import_wh(store) == 4500 - 30
+    assert [slot[3] for slot in list_slots(store)[:2]] == [True, False]
+
+
+def test_register_that_rests_at_its_saved_value_leaves_slots_measured(store):
+    feed(store, 0, 1001, draw_900_w)
+    feed(store, 1020, 9001, lambda at_s: draw_900_w(at_s) | {"sun": 699})
+    feed(store, 9020, 9901, lambda at_s: draw_900_w(at_s) | {"sun": 699 + (at_s - 9000) / 4000})
+    assert list_slots(store) == [(n, 225, 225 * (n == 10), n != 1) for n in range(11)]
+
+
+def test_saved_value_before_the_true_one_is_not_counted_twice(store):
+    feed(store, 0, 1000, draw_900_w)
+    feed(store, 1000, 2000, lambda _: draw_900_w(-2000))
+    feed(store, 2000, 3601, draw_900_w)
+    assert list_slots(store) == [(n, 225, 0, n in {0, 3}) for n in range(4)]
+
+
+def test_leap_back_to_a_young_meter_is_no_energy(store):
+    feed(store, 0, 1000, lambda at_s: {"day": 30 + at_s / 4000})
+    feed(store, 1000, 2000, lambda at_s: {"day": at_s / 4000})
+    feed(store, 9000, 9001, lambda at_s: {"day": 30 + at_s / 4000})
+    assert sum_import_wh(store) == 2250
+
+
+def test_return_of_a_meter_that_was_disconnected_erases_nothing(store):
+    feed(store, 0, 901, draw_900_w)
+    feed(store, 920, 8101, lambda at_s: {"day": 300 + at_s / 4000, "sun": 700})
+    feed(store, 8120, 9001, lambda at_s: draw_900_w(at_s - 7200))
+    assert sum_import_wh(store) == 2250 - 2 * 5
+
+
+def read_as(path, name, start_s, end_s, frozen_until_s=0):
+    """Run the reader with a source that has this name for the import register."""
+    with closing(MeterStore(path, LIMITS)) as store:
+        for at_s in range(start_s, end_s + 1, 20):
+            record(store, at_s, **{name: draw_900_w(at_s * (at_s >= frozen_until_s))["day"]})
+        store.flush()
+        return list_slots(store), store.totals()[Direction.IMPORT]
+
+
+@pytest.mark.parametrize("is_released", [False, True])
+def test_change_of_source_and_back_counts_nothing_twice(tmp_path, is_released):
+    path = tmp_path / "meter.sqlite"
+    read_as(path, "day", 0, 1000)
+    first_run = shutil.copy(path, tmp_path / "first_run.sqlite")
+    read_as(path, "other", 1020, 4000)
+    if is_released:  # Version 0.6 left the first register as it was.
+        with closing(sqlite3.connect(path)) as database, database:
+            database.execute("ATTACH ? AS first_run", (str(first_run),))
+            database.execute("REPLACE INTO registers SELECT * FROM first_run.registers")
+            database.execute("REPLACE INTO tracking SELECT * FROM first_run.tracking")
+    slots, total_wh = read_as(path, "day", 4020, 6300)
+    assert slots == [(n, 225, 0, True) for n in (0, 2, 3, 5, 6)]
+    assert total_wh == 8_000_001 + 7 * 225 - 2 * 5
+
+
+def test_catch_up_of_a_frozen_source_repeats_no_energy_of_the_other(tmp_path):
+    path = tmp_path / "meter.sqlite"
+    read_as(path, "day", 0, 1000, frozen_until_s=5000)
+    read_as(path, "other", 1020, 4000)
+    slots, _ = read_as(path, "day", 4020, 6300, frozen_until_s=5000)
+    assert slots == [
+        (0, 0, 0, False),
+        (2, 225, 0, True),
+        (3, 225, 0, True),
+        (5, 100, 0, False),
+        (6, 225, 0, True),
+    ]
 
 
 def test_zeros_are_silence_and_a_fault_until_the_meter_returns(store):
