@@ -61,7 +61,7 @@ class _Sums(NamedTuple):
 
     known: Sequence[RegisterSum]
     imported: Sequence[RegisterSum]
-    """The part of `known` that the present import brings."""
+    """The part of `known` within which earlier estimates are made again."""
 
 
 def with_estimates(
@@ -83,7 +83,7 @@ def with_estimates(
     Args:
         energies: readings that are about to be written, by member and day.
         days: consecutive days, of which the first has readings.
-        register_sums: the sums that are about to be stored with `energies`.
+        register_sums: sums, stored or new, within which earlier estimates are made again.
 
     Returns:
         `energies` with the estimates added, omitting days that equal the ledger's.

@@ -14,6 +14,7 @@ import numpy as np
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.directions import require_directions
 from gridpact.community.readings.operator_report import describe_excess, map_report
+from gridpact.community.readings.register_ends import combine_directions
 from gridpact.community.readings.register_sums import find_sums, scale_copies
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.core.errors import InputError, Problem
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from gridpact.community.member_types import Holding, Member
+    from gridpact.energy.metering.slots import RegisterEnds
     from gridpact.energy.metering.types import FileFormat, MeterData, MeterSeries, ReadOptions
 
 ID_LENGTH_MIN = 8
@@ -111,10 +113,9 @@ def read_member_readings(
         raise InputError([Problem(files[0].name, message)])
     warnings += [item.unit_warning for item in data.formats if item.unit_warning]
     warnings += data.warnings
-    has_registers = any(r.values == "total" for item in data.formats for r in item.profile.columns)
-    if has_registers and any(series.flags.max() >= Flag.FILLED for series in data.series):
+    if any(rule.values == "total" for item in data.formats for rule in item.profile.columns):
         try:
-            divided = read_with_gaps(files, replace(options, divides_rises=True))
+            divided_data = read_with_gaps(files, replace(options, divides_rises=True))
         except InputError:  # The files agree on all readings, but divide a gap differently.
             warnings.append(
                 Message(
@@ -123,11 +124,11 @@ def read_member_readings(
                 )
             )
         else:
-            sums = find_sums(
-                readings, _assign_series(divided, members, finder)[0], data.slot_length_s
-            )
-            readings = replace(readings, register_sums=sums)
-            scale_copies(readings)
+            divided, _ = _assign_series(divided_data, members, finder)
+            sums = find_sums(readings, divided, data.slot_length_s)
+            readings = replace(readings, register_sums=sums, register_ends=divided.register_ends)
+            if options.fill_whole_days:  # Otherwise the copies cover only the ends of a long gap.
+                scale_copies(readings)
     return MeterFiles(readings, data.formats, notes, warnings, absent)
 
 
@@ -152,6 +153,7 @@ def _assign_series(
     rows = {point: row for row, point in enumerate(points)}
     wh = np.zeros((4, len(points), len(data.starts_s)), dtype=np.int64)
     sources: dict[tuple[int, int], tuple[str, NDArray[np.uint8]]] = {}
+    ends: dict[tuple[int, int], list[RegisterEnds | None]] = defaultdict(list)
     warnings: list[Message] = []
     for series in select_grid_series(data.series, warnings):
         candidates = finder.find_holdings(series)
@@ -168,11 +170,18 @@ def _assign_series(
                 warnings.append(describe_double_count(f"{sources[place][0]} + {series.origin}"))
         sources[place] = series.origin, flags
         wh[place] += series.energy_wh
+        ends[place].append(series.ends)
     point_flags = np.zeros(wh.shape[1:], dtype=np.uint8)
     for (_, row), (_, flags) in sources.items():
         np.maximum(point_flags[row], flags, out=point_flags[row])
     point_flags[sorted(set(rows.values()) - {row for _, row in sources})] = Flag.MISSING
-    return Readings(points, data.days, data.first_slots, data.starts_s, wh, point_flags), warnings
+    readings = Readings(points, data.days, data.first_slots, data.starts_s, wh, point_flags)
+    register_ends = [
+        pair
+        for point, row in rows.items()
+        for pair in combine_directions(point, ends[TAKEN, row], ends[FED_IN, row])
+    ]
+    return replace(readings, register_ends=register_ends), warnings
 
 
 def _merge_flags(
@@ -207,6 +216,8 @@ def select_grid_series(
             # A household uses its own generation first, so only the difference reaches the grid.
             net_wh = load.energy_wh - generation.energy_wh
             flags = np.maximum(load.flags, generation.flags)
+            # No register shows that difference.
+            load, generation = replace(load, ends=None), replace(generation, ends=None)
             roles.setdefault(
                 Role.IMPORT, replace(load, role=Role.IMPORT, energy_wh=net_wh.clip(0), flags=flags)
             )

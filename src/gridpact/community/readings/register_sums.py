@@ -15,7 +15,7 @@ import numpy as np
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.series import FED_IN, TAKEN, RegisterSum
-from gridpact.core.units import split_by_largest_remainder
+from gridpact.core.units import SECONDS_PER_DAY, split_by_largest_remainder
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -26,10 +26,11 @@ if TYPE_CHECKING:
 
 # The partners' copy of every release accepts this folder, but no new name beside it.
 SUMS = "differences/register-sums.json"
+_KEPT_S = 2 * 366 * SECONDS_PER_DAY
 
 
 def find_sums(readings: Readings, divided: Readings, slot_length_s: int) -> list[RegisterSum]:
-    """Return the sums of each gap that a register spans, and of the other parts of its days.
+    """Return the sums of each gap that a register spans, and of the rest of its incomplete days.
 
     Args:
         divided: the same files, read with each register's rise divided over its gap.
@@ -38,15 +39,18 @@ def find_sums(readings: Readings, divided: Readings, slot_length_s: int) -> list
     lengths = np.diff([*readings.firsts, len(readings.starts_s)])
     edges_s = [*readings.starts_s.tolist(), int(readings.starts_s[-1]) + slot_length_s]
     is_spanned = readings.unread & ~divided.unread
-    for row in np.flatnonzero(is_spanned.any(axis=1)).tolist():
-        has_gap = np.repeat(np.logical_or.reduceat(is_spanned[row], readings.firsts), lengths)
+    registers = {first.point for first, _ in divided.register_ends}
+    for row, point in enumerate(readings.points):
+        if point not in registers and not is_spanned[row].any():
+            continue
+        has_gap = np.repeat(np.logical_or.reduceat(readings.unread[row], readings.firsts), lengths)
         # An import without estimates skips these days whole, so their measured parts count too.
         kinds = np.where(has_gap & ~divided.unread[row], 1 + is_spanned[row], 0)
         changes = np.flatnonzero(np.diff(kinds, prepend=0, append=0)).tolist()
         for first, end in pairwise(changes):
             if kinds[first]:
                 wh = divided.wh[[TAKEN, FED_IN], row, first:end].sum(axis=1).tolist()
-                sums.append(RegisterSum(readings.points[row], edges_s[first], edges_s[end], *wh))
+                sums.append(RegisterSum(point, edges_s[first], edges_s[end], *wh))
     return sums
 
 
@@ -113,11 +117,11 @@ def read_sums(folder: Path, new: Sequence[RegisterSum] = ()) -> dict[str, list[R
 
 
 def keep_sums(folder: Path, new: Sequence[RegisterSum]) -> None:
-    """Store the sums of an import."""
+    """Store the sums of an import, and forget those of two years earlier."""
     if new:
-        write_list(
-            folder / SUMS, [item for sums in read_sums(folder, new).values() for item in sums]
-        )
+        oldest_s = min(item.start_s for item in new) - _KEPT_S
+        sums = (item for own in read_sums(folder, new).values() for item in own)
+        write_list(folder / SUMS, [item for item in sums if item.end_s > oldest_s])
 
 
 def erase_sums(folder: Path, is_own: Callable[[str, int, int], bool]) -> None:

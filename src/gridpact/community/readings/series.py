@@ -60,6 +60,16 @@ class RegisterSum(msgspec.Struct, frozen=True):
     given_wh: int
 
 
+class RegisterReading(msgspec.Struct, frozen=True):
+    """The values of a metering point's cumulative registers at one time, in Unix seconds."""
+
+    point: str
+    time_s: int
+    taken_wh: list[int]
+    """One value for each tariff, like `given_wh`."""
+    given_wh: list[int]
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Readings:
     """Energies of P metering points in the T intervals of D local days."""
@@ -81,6 +91,8 @@ class Readings:
     """Whether the files contain the grid operator's allocation."""
     register_sums: Sequence[RegisterSum] = ()
     """The energy that cumulative registers counted on the days on which they have gaps."""
+    register_ends: Sequence[tuple[RegisterReading, RegisterReading]] = ()
+    """The first and the last reading of each point that has only cumulative registers."""
     unread: NDArray[np.bool_] = field(init=False)
     """Shape (P, T): whether the files have no value, so that the energy is zero or filled in."""
 

@@ -50,6 +50,16 @@ def add_ends(terms: Sequence[RegisterEnds | None]) -> RegisterEnds | None:
     return replace(registers[0], first_wh=first_wh, last_wh=tuple(e.last_wh[0] for e in registers))
 
 
+def merge_ends(parts: Sequence[RegisterEnds | None]) -> RegisterEnds | None:
+    """Return the outer ends of a series in several files, if all of them hold registers."""
+    registers = [ends for ends in parts if ends]
+    if len(registers) < len(parts):
+        return None
+    first = min(registers, key=lambda ends: ends.first_s)
+    last = max(registers, key=lambda ends: ends.last_s)
+    return replace(first, last_s=last.last_s, last_wh=last.last_wh)
+
+
 def join_registers(
     energy: SlotEnergy, parts: Sequence[SlotEnergy], edges_s: IntArray, files: str, zone: tzinfo
 ) -> tuple[SlotEnergy, list[Message]]:

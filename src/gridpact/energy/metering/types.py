@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.messages.types import LoadCurve
     from gridpact.energy.metering.profile import FormatProfile
+    from gridpact.energy.metering.slots import RegisterEnds
 
 Basis = Literal["bundled", "confirmed", "chosen", "detected"]
 
@@ -101,6 +102,8 @@ class MeterSeries:
     """Energy in each slot, shape (T,)."""
     flags: NDArray[np.uint8]
     """Shape (T,): the `Flag` of each slot."""
+    ends: RegisterEnds | None = None
+    """The first and the last reading, if the series consists of registers that divide rises."""
 
 
 @dataclass(frozen=True, slots=True)

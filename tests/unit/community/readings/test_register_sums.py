@@ -8,7 +8,7 @@ from tests.support.community_folder import ADA, FIRST, SUN, SUNNY
 
 from gridpact.community.actions.readings.imports.gap_filling import plan_gap_filling
 from gridpact.community.actions.readings.imports.importer import import_of, keep_findings
-from gridpact.community.ledger_days import energy_of
+from gridpact.community.ledger_days import energy_of, unsettled_days
 from gridpact.community.members.directory import read_people
 from gridpact.community.office import KEY, Office
 from gridpact.community.readings.copies import erase_copies
@@ -98,6 +98,41 @@ def test_a_register_corrects_an_earlier_estimate(office: Office, tmp_path):
     assert read_wh(office, "m1") == wh[ADA]
 
 
+@pytest.mark.parametrize("route", ["import", "again", "afterwards"])
+def test_a_gap_may_span_two_imports(office: Office, tmp_path, route):
+    wh = list_usual_wh()
+    wh[ADA][AWAY.start : AWAY.stop] = [50] * len(AWAY)
+    first, second = (
+        write_registers(tmp_path / f"part-{n}.csv", wh, {ADA: [AWAY]}, rows)
+        for n, rows in enumerate([range(241), range(240, HOURS + 1)])
+    )
+    import_files(office, first, estimates=True)
+    import_files(office, second, estimates=route == "import")
+    if route == "again":
+        import_files(office, second, estimates=True)
+    if route == "afterwards":
+        plan = plan_gap_filling(office, DAYS[10], DAYS[-1])
+        office.write(plan.tasks, unlock(office.folder / KEY))
+    assert read_wh(office, "m1") == wh[ADA]
+    assert not unsettled_days(office)
+
+
+def test_overlapping_files_give_no_sum(office: Office, tmp_path):
+    for first, last in ((0, 96), (72, 168), (144, 240), (96, 120), (216, HOURS)):
+        file = write_registers(tmp_path / "r.csv", list_usual_wh(), {}, range(first, last + 1))
+        assert not import_files(office, file, estimates=True).register_sums
+
+
+def test_a_new_meter_gives_no_sum(office: Office, tmp_path):
+    wh = list_usual_wh()
+    import_files(office, write_registers(tmp_path / "a.csv", wh, {}, range(217)), estimates=True)
+    file = write_registers(tmp_path / "b.csv", wh, {}, range(240, HOURS + 1))
+    file.write_text(file.read_text().replace(",5", ",1"))
+    import_files(office, file, estimates=True)
+    assert read_sums(office.folder) == {}
+    assert read_wh(office, "m1") == wh[ADA]
+
+
 def test_a_gap_may_end_inside_a_stored_hour(office: Office, tmp_path):
     import_files(
         office,
@@ -140,4 +175,5 @@ def test_erasure_removes_only_the_members_sums(office: Office, tmp_path):
     import_files(office, file, estimates=False)
     people = read_people(office.folder)
     erase_copies(office, people[0], people)
+    assert not any(ADA in path.read_text() for path in office.folder.glob("differences/*"))
     assert {item.point for sums in read_sums(office.folder).values() for item in sums} == {SUN}

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from datetime import date
+from datetime import date, datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.billing.changed_amounts import Correction, corrections
 from gridpact.community.actions.readings.imports.late_readings import has_ended
 from gridpact.community.billing.issue_log import require_issued
-from gridpact.community.ledger_days import unsettled_days
+from gridpact.community.ledger_days import energy_of, unsettled_days
 from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.register_sums import read_sums
 from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.views.readings.completeness import find_first_day
@@ -20,6 +21,7 @@ from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office, Task
+    from gridpact.community.readings.series import RegisterSum
 
 
 class GapFilling(NamedTuple):
@@ -45,14 +47,25 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
         if awaits_files(office, day) and not has_ended(office, day)
     }
     start = min((min(by_day) for by_day in sum_ledger(office).values()), default=date.max)
+    sums = {
+        item: _list_days(office, item) for own in read_sums(office.folder).values() for item in own
+    }
+    sums = {item: spanned for item, spanned in sums.items() if not days.isdisjoint(spanned)}
+    # A register's gap may have begun on days that were estimated before its energy was known.
+    revised = {day for spanned in sums.values() for day in spanned if not has_ended(office, day)}
     filled = {}
     if start <= last_day:
-        filled = with_estimates(office, people, {}, days_between(start, last_day))
-    energies = {key: energy for key, energy in filled.items() if key[1] in days}
+        filled = with_estimates(office, people, {}, days_between(start, last_day), list(sums))
+    energies = {
+        key: energy
+        for key, energy in filled.items()
+        if key[1] in days or (key[1] in revised and energy_of(office, *key))
+    }
     incomplete = plan_settlement(office, people, days, {}).waiting.keys() | (
         days & unsettled_days(office)
     )
-    settlements = plan_settlement(office, people, {*incomplete, *backlog.days}, energies)
+    due = {*incomplete, *backlog.days, *(day for _, day in energies)}
+    settlements = plan_settlement(office, people, due, energies)
     tasks = [*backlog.enrolment, *plan_reports(energies), *settlements.tasks]
     tasks += get_mode(office).plan_day_billing(tasks) if tasks else []
     return GapFilling(
@@ -62,3 +75,8 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
         list(corrections(office, people, tasks)),
         tasks,
     )
+
+
+def _list_days(office: Office, item: RegisterSum) -> list[date]:
+    times_s = item.start_s, item.end_s - 1
+    return days_between(*(datetime.fromtimestamp(t, office.settings.zone).date() for t in times_s))

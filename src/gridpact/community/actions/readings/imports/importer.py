@@ -15,6 +15,7 @@ from gridpact.community.actions.readings.imports.late_readings import (
     remove_late_readings,
 )
 from gridpact.community.actions.readings.imports.summary import (
+    describe_bridges,
     describe_files,
     describe_invoiced_imbalance,
     find_estimated_days,
@@ -67,6 +68,7 @@ from gridpact.community.readings.operator_points import (
 )
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, find_marks
+from gridpact.community.readings.register_ends import bridge_imports, keep_ends
 from gridpact.community.readings.register_sums import keep_sums
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
@@ -160,6 +162,9 @@ def import_of(
     except InputError as error:
         tables = [path for path in files if path not in contents]
         raise add_series_faults(office, tables, options, error) from None
+    bridges = list(bridge_imports(office.folder, [first for first, _ in readings.register_ends]))
+    readings = replace(readings, register_sums=[*bridges, *readings.register_sums])
+    notes += describe_bridges(office, bridges)
     unseen = describe_unseen_directions(office, people, absent)
     plan = plan._replace(
         # Only chosen and detected profiles are remembered.
@@ -168,6 +173,7 @@ def import_of(
         doubts=[*backlog.warnings, *skipped_files, *skipped, *unseen],
         replaces_devices=replaces_devices,
         register_sums=readings.register_sums,
+        register_ends=[last for _, last in readings.register_ends],
     )
     planner = _Planner(office, people, members, readings, estimates)
     plan = planner.check_files(plan)
@@ -406,6 +412,7 @@ def keep_findings(office: Office, plan: Import) -> list[Path]:
     plan.unbilled.save(office.folder)
     plan.overlaps.save(office.folder)
     keep_sums(office.folder, plan.register_sums)
+    keep_ends(office.folder, plan.register_ends)
     if plan.differences:
         path = differences_file(office, plan)
         make_folder(path.parent)

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from gridpact.community.readings.gross_values import Overlaps
     from gridpact.community.readings.operator_points import OperatorPoints
     from gridpact.community.readings.operator_report import Difference
-    from gridpact.community.readings.series import RegisterSum
+    from gridpact.community.readings.series import RegisterReading, RegisterSum
     from gridpact.community.views.readings.devices.replacement import DeviceDifference
     from gridpact.core.text.translation import Message
     from gridpact.energy.metering.types import FileFormat
@@ -100,6 +100,8 @@ class Import(NamedTuple):
     """Whether `tasks` let the files replace the devices' readings on those days."""
     register_sums: Sequence[RegisterSum] = ()
     """The energy that cumulative registers counted on the days on which they have gaps."""
+    register_ends: Sequence[RegisterReading] = ()
+    """The last reading of each point that has only cumulative registers."""
 
     @property
     def gross_values(self) -> list[Message]:
