@@ -29,6 +29,7 @@ from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_debited_mandates, select_mandate_versions
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.mandates import reuses_reference
+from gridpact.community.office import command_line
 from gridpact.community.payments.balances import (
     account_items,
     payable_items,
@@ -125,11 +126,18 @@ def plan_files(
             name for batch in batches if not batch.is_withdrawn for name in batch.unexecuted
         }
         awaited = [item for item in items if item.reference not in repeated]
-        transactions, waiting = _hold_payouts(transactions, awaited, attempts)
+        transactions, waiting = _hold_payouts(office, transactions, awaited, attempts)
         problems += waiting
-    transactions, early = _hold_early_debits(transactions, now.date())
+    transactions, early = _hold_early_debits(office, transactions, now.date())
     blocks = _make_blocks(transactions, office.genesis_hash)
     return write_files(community, blocks, now, problems + early)
+
+
+def add_sepa_command(office: Office, advice: Message) -> Message:
+    """Name the command that writes the files later, since a finished run cannot be repeated."""
+    command = command_line("bank sepa", office.folder)
+    hint = Message("The command for that is `{command}`.", command=command)
+    return join_messages(" ", advice, hint).in_browser(advice)
 
 
 def _make_orders(
@@ -296,7 +304,10 @@ def _list_manual_payments(orders: Sequence[Order], settings: Settings) -> Iterat
 
 
 def _hold_payouts(
-    transactions: Sequence[Transaction], items: Sequence[OpenItem], attempts: Attempts
+    office: Office,
+    transactions: Sequence[Transaction],
+    items: Sequence[OpenItem],
+    attempts: Attempts,
 ) -> tuple[list[Transaction], list[Problem]]:
     """Hold back payouts until the direct debits that are due before or with them are booked."""
     # Retries are not awaited, or one member without funds would delay everybody's payout.
@@ -331,11 +342,11 @@ def _hold_payouts(
         count=len(transactions) - len(ready),
         item=f"{earliest.member.name}, {earliest.documents[-1]}",
     )
-    return ready, [Problem(PAYOUT_ORDER, text)]
+    return ready, [Problem(PAYOUT_ORDER, add_sepa_command(office, text))]
 
 
 def _hold_early_debits(
-    transactions: Sequence[Transaction], today: date
+    office: Office, transactions: Sequence[Transaction], today: date
 ) -> tuple[list[Transaction], list[Problem]]:
     ready = []
     early: Counter[date] = Counter()
@@ -354,7 +365,7 @@ def _hold_early_debits(
             count=count,
             day=day - SUBMISSION_WINDOW,
         )
-        problems.append(Problem(Message("Due on {day}", day=day), text))
+        problems.append(Problem(Message("Due on {day}", day=day), add_sepa_command(office, text)))
     return ready, problems
 
 

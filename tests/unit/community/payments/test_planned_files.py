@@ -71,7 +71,9 @@ def plan(office, *sent, now=NOW, **options):
         plan_after(office, sent, now, **options) if sent else plan_files(office, (), now, **options)
     )
     cents = {item.end_to_end_id: item.cents for batch in files.batches for item in batch.items}
-    return cents, [(p.where, p.message_source.parameters) for p in files.left_out]
+    texts = [(p.where, p.message_source) for p in files.left_out]
+    # The terminal's wording wraps the message to add a command.
+    return cents, [(where, (text.browser_variant or text).parameters) for where, text in texts]
 
 
 def read_debits(office, tag, *sent):

@@ -237,8 +237,10 @@ def _list_due_payments(office: Office, today: date) -> list[BatchItem]:
 def _ask_for_answers(questions: list[Finding]) -> list[Finding]:
     count = sum(finding.level is not Level.NOTE for finding in questions)
     text = Message(
-        "{count} open question can change these documents. Answer it before they are sent.",
-        "{count} open questions can change these documents. Answer them before they are sent.",
+        "{count} open question can change these documents. The run issues them even without an "
+        "answer.",
+        "{count} open questions can change these documents. The run issues them even without "
+        "answers.",
         count=count,
     )
     return [Finding("question_open", Level.CONFIRM, text, is_advisory=True)] if count else []

@@ -27,6 +27,7 @@ from gridpact.community.database.requests import select_requests
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.findings import Finding, Level, build_stop, list_findings, list_stops
 from gridpact.community.payments.balances import list_items
+from gridpact.community.payments.orders import add_sepa_command
 from gridpact.community.views.backups.office_copy import UNCONFIRMED, check_target
 from gridpact.community.views.billing.monthly_run import PAYMENT_QUESTIONS
 from gridpact.core.errors import GridpactError, InputError, Problem
@@ -175,6 +176,7 @@ def _write_files(session: Session, run: Run) -> _Result:
         doubts = (item for item in findings if item.level is Level.CONFIRM)
         if any(item.code not in PAYMENT_QUESTIONS for item in doubts):
             text = Message("No bank file was written. Check the findings, then create the files.")
+            text = add_sepa_command(office, text)
             return False, [*findings, Finding("files_wait", Level.WARNING, text)]
     # Without new batches, this still completes the record of a file that a crash interrupted.
     outcome = apply_plan(action, plan, session, _identify(run, "files"))
