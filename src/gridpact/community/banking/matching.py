@@ -222,7 +222,7 @@ class Matcher:
         if references:
             payment = self._pay_in_full(row, references) or self._pay_in_part(row, references)
         else:
-            payment = self._match_amount(row, min(members)) if len(members) == 1 else None
+            payment = self._match_account(row, members)
         if payment is None or any(self.increases_credit(row, *part) for part in payment.parts):
             return None
         owners = {self.items[reference].member.id for reference, _ in payment.parts}
@@ -396,6 +396,20 @@ class Matcher:
                     for word in split_names(item.member.name):
                         self._open_by_hint[word].append(reference)
         return self._open_by_hint
+
+    def _match_account(self, row: BankRow, members: frozenset[str]) -> Payment | None:
+        """Match a bank row by amount, if that fits only one of the members with its IBAN."""
+        if len(members) > 1 and not self.scanner.has_one_account(members):
+            return None
+        payments = {member: self._match_amount(row, member) for member in members}
+        payers = {member for member, payment in payments.items() if payment}
+        if len(payers) != 1:
+            return None
+        # A partner's paid invoice counts too, as the row may be its debit or its return.
+        others = (name for member in members - payers for name in self._by_member[member])
+        if any(self._is_expected(row, reference, row.net_cents) for reference in others):
+            return None
+        return payments[payers.pop()]
 
     def _match_amount(self, row: BankRow, member: str) -> Payment | None:
         """Match a bank row by amount alone to one of a member's open items, or to their total."""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from anyascii import anyascii
 
 from gridpact.community.banking.batch_groups import BatchGroups
+from gridpact.community.banking.early_debits import is_early_total
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -131,6 +132,10 @@ class Scanner:
         mentions = self.scan(row)
         return not (mentions.references or mentions.members)
 
+    def has_one_account(self, members: frozenset[str]) -> bool:
+        """Return whether members share an IBAN; a row's text may also name several accounts."""
+        return any(members <= holders for holders in self._ibans.meanings.values())
+
     def list_batches(self, total_cents: int) -> Sequence[Batch]:
         """Return the batches and groups with a total, with or without their unexecuted items."""
         return self._batches_by_total.get(total_cents, ())
@@ -150,7 +155,8 @@ class Scanner:
         return [
             batch
             for batch in batches
-            if not batch.is_withdrawn and batch.day <= row.day <= batch.day + BATCH_DELAY_MAX
+            if not batch.is_withdrawn
+            and (batch.day <= row.day <= batch.day + BATCH_DELAY_MAX or is_early_total(row, batch))
         ]
 
     def is_from_other_file(self, row: BankRow, total: BankRow) -> bool:

@@ -135,9 +135,9 @@ def test_a_collection_is_booked_as_one_row_and_may_come_back_with_a_fee() -> Non
 
 
 def test_who_pays_from_a_shared_account_is_not_guessed() -> None:
-    both = [ONE, document("R-2026-0003", member(2, iban=IBANS[0]), 1999)]
-    assert not match([row(1999, IBANS[0])], both).payments
-    assert match([row(1999, f"{IBANS[0]} R-2026-0003")], both).payments
+    both = [ONE, document("R-2026-0003", member(2, iban=IBANS[0]), 4210)]
+    assert not match([row(4210, IBANS[0])], both).payments
+    assert match([row(4210, f"{IBANS[0]} R-2026-0003")], both).payments
 
 
 def test_numbers_that_look_alike_are_not_looked_for() -> None:

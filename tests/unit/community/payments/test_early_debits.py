@@ -1,9 +1,13 @@
 """Rows without ids that pay an invoice after its debit was written, and before it is due."""
 
+import re
+import shlex
 from datetime import date
 
 import pytest
+from tests.support.clock import move_clock
 from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, Run, book_entries, close_month, configure
+from tests.support.trading_community import run
 
 from gridpact.community.actions.payments.bookings import book, undo
 from gridpact.community.billing.issue_log import issued_documents
@@ -163,3 +167,42 @@ def test_rows_that_an_earlier_release_booked_execute_the_file_with_the_next_chan
     assert list_executed(office) == []
     assert list(Run(office, 7, 7).roots) == ["payout"]
     assert (list_executed(office), read_open_cents(office)) == ([ADA, BEN], [0, 0])
+
+
+def write_sum(office, day, text, kind="Gutschrift"):
+    path = office.folder.parent / "sum.csv"
+    header = "Buchungsdatum;Betrag;Verwendungszweck;Buchungstext"
+    path.write_text(f"{header}\n{day:02}.07.2026;1,92;{text};{kind}", "utf-8")
+    return path
+
+
+@pytest.mark.parametrize(
+    ("day", "text", "kind", "executed"),
+    [
+        (3, "SEPA-Lastschrift Sammler 2 Posten", "Gutschrift", [ADA, BEN]),
+        (6, "2 Posten", "Sammellastschrift", [ADA, BEN]),
+        (2, "SEPA-Lastschrift Sammler 2 Posten", "Gutschrift", []),
+        (6, "Spende", "Gutschrift", []),
+        (6, "statt Lastschrift", "Überweisung", []),
+    ],
+)
+def test_an_early_sum_executes_the_file_if_it_is_called_a_debit(office, day, text, kind, executed):
+    book(office, [write_sum(office, day, text, kind)], unlock(office.folder / KEY), TODAY)
+    assert list_executed(office) == executed
+    assert list(Run(office, 7, 7).roots) == (["payout"] if executed else [])
+
+
+def test_an_early_sum_that_comes_again_on_the_due_date_is_booked_once(office):
+    for day in (6, 17):
+        book(office, [write_sum(office, day, "Lastschrift")], unlock(office.folder / KEY), TODAY)
+        assert read_open_cents(office) == [0, 0]
+
+
+def test_the_advised_commands_book_a_sum_and_write_the_waiting_payouts(office):
+    move_clock(date(2026, 7, 7))
+    (sepa,) = re.findall("`gridpact (.*?)`", Run(office, 7, 7).problems)
+    report = run("community", "bank", "import", office.folder, write_sum(office, 6, "Sammler"))
+    run(*shlex.split(re.findall("gridpact (.* assign .*)", report)[0]))
+    assert list_executed(office) == [ADA, BEN]
+    run(*shlex.split(sepa))
+    assert len(list(office.folder.glob("payments/*-payout.xml"))) == 1

@@ -5,21 +5,32 @@ from datetime import date
 
 import pytest
 from tests.support.clock import move_clock
-from tests.support.sepa_office import ADA_IBAN, BEN_IBAN, NEW_IBAN, SUN_IBAN, TABLE, edit_members
+from tests.support.sepa_office import (
+    ADA_IBAN,
+    BEN_IBAN,
+    NEW_IBAN,
+    SUN_IBAN,
+    TABLE,
+    Run,
+    edit_members,
+)
 from tests.support.trading_community import call, run
 from tests.unit.apps.web.office_client import clicking, press
+from tests.unit.community.payments.test_accounts import pay_cash
 
 from gridpact import Community
 from gridpact.community.actions.billing.documents import ClosePeriod
 from gridpact.community.actions.members.edits import EditMember, ImportMembers
 from gridpact.community.actions.payments.bank import CreateBankFiles
+from gridpact.community.actions.payments.bookings import book
 from gridpact.community.actions.questions import LeaveAsItIs
 from gridpact.community.members.directory import read_people
 from gridpact.community.members.fields import format_member
 from gridpact.community.members.sites import Site
-from gridpact.community.office import Office
-from gridpact.community.payments.balances import batches_of
+from gridpact.community.office import KEY, Office
+from gridpact.community.payments.balances import batches_of, read_attempts
 from gridpact.community.views.questions import list_questions
+from gridpact.node.signer.keyfile import unlock
 
 TODAY = date(2026, 8, 3)
 SPACED = "at48 3200 0000 1234 5864"
@@ -100,3 +111,34 @@ def test_an_account_without_a_debit_or_payout_holds_no_file(june):
     plan = CreateBankFiles().plan(june, TODAY)
     assert plan.preview.batches
     assert not warns(june, CreateBankFiles())
+
+
+def book_early_debits(office, *amounts, account=ADA_IBAN):
+    """Return how many of the rows stay unmatched, and the cents of the executed debits."""
+    rows = [f"06.07.2026;{amount};SEPA-Lastschrift Strom {account}" for amount in amounts]
+    path = office.folder.parent / "bank.csv"
+    path.write_text("\n".join(["Buchungsdatum;Betrag;Verwendungszweck", *rows]), "utf-8")
+    unmatched = book(office, [path], unlock(office.folder / KEY), TODAY).unmatched
+    attempts = [attempt for own in read_attempts(office).values() for attempt in own]
+    return len(unmatched), sorted(item.item.cents for item in attempts if item.is_booked)
+
+
+@pytest.mark.parametrize("is_shared", [True, False])
+def test_the_amount_tells_the_debits_of_one_account_apart(june, is_shared):
+    if is_shared:
+        edit_members(june, (BEN_IBAN, ADA_IBAN))
+    pay_cash(june, "2026-0001", 30, date(2026, 7, 3))
+    pay_cash(june, "2026-0003", 10, date(2026, 7, 3))
+    Run(june, 7, 3)
+    account = ADA_IBAN if is_shared else f"{ADA_IBAN} {BEN_IBAN}"
+    result = book_early_debits(june, "0,86", "0,66", account=account)
+    assert result == ((0, [66, 86]) if is_shared else (2, []))
+
+
+@pytest.mark.parametrize("is_one_paid", [False, True])
+def test_equal_debits_of_one_account_are_not_guessed(june, is_one_paid):
+    edit_members(june, (BEN_IBAN, ADA_IBAN))
+    if is_one_paid:  # The row may be a second payment of that invoice.
+        pay_cash(june, "2026-0001", 96, date(2026, 7, 3))
+    Run(june, 7, 3)
+    assert book_early_debits(june, "0,96") == (1, [])

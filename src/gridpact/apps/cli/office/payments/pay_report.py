@@ -86,6 +86,7 @@ class Printer:
             for batch in batches:
                 state = ", withdrawn" if batch.is_withdrawn else ""
                 yield f"  suggestion: batch {batch.id} of {batch.day}{state}"
+                yield f"    {self._hint('assign')} {entry.label}={batch.id}"
             # The payer's account follows its invoices, but precedes those that only look similar.
             yield from (self._suggest(item) for item in candidates if item not in guesses)
             for item in accounts:
