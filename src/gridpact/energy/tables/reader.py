@@ -74,8 +74,8 @@ def open_tables(
             return [read_parquet(path)]
         if _JSON_START.match(magic):
             message = Message(
-                "is JSON, which is not read; convert it to CSV with a header and one row for each "
-                "interval, for example with jq or pandas.json_normalize"
+                "is JSON, which is not read as meter data or as a table; convert it to CSV with a "
+                "header and one row for each interval, for example with jq or pandas.json_normalize"
             )
             raise InputError([Problem(path.name, message)])
         return [CsvTable(path, delimiter, known_columns)]
