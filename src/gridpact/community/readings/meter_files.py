@@ -34,8 +34,13 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from gridpact.community.member_types import Holding, Member
-    from gridpact.energy.metering.slots import RegisterEnds
-    from gridpact.energy.metering.types import FileFormat, MeterData, MeterSeries, ReadOptions
+    from gridpact.energy.metering.types import (
+        FileFormat,
+        MeterData,
+        MeterSeries,
+        ReadOptions,
+        RegisterEnds,
+    )
 
 ID_LENGTH_MIN = 8
 """A metering point's id of at least this many letters and digits is found inside other text."""

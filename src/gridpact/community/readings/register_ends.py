@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
     from pathlib import Path
 
-    from gridpact.energy.metering.slots import RegisterEnds
+    from gridpact.energy.metering.types import RegisterEnds
 
 ENDS = "differences/register-ends.json"
 

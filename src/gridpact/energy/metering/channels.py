@@ -20,8 +20,8 @@ from gridpact.energy.metering.numbers import NumberReader
 from gridpact.energy.metering.omitted_intervals import GAP_MINUTES_MAX, add_zeros, divide_rises
 from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, find_dropouts, register_in
 from gridpact.energy.metering.register_ends import describe_rise
-from gridpact.energy.metering.slots import Intervals, RegisterEnds
-from gridpact.energy.metering.types import Flag
+from gridpact.energy.metering.slots import Intervals
+from gridpact.energy.metering.types import Flag, RegisterEnds
 from gridpact.energy.tables.fixed_point import decimal_point
 
 if TYPE_CHECKING:

@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from datetime import tzinfo
 
     from gridpact.core.quantize import IntArray
-    from gridpact.energy.metering.slots import RegisterEnds, SlotEnergy
+    from gridpact.energy.metering.slots import SlotEnergy
+    from gridpact.energy.metering.types import RegisterEnds
 
 
 def describe_rise(

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.types import RegisterEnds
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -31,19 +32,6 @@ class Intervals:
     wh_per_amount: Fraction
     valid: NDArray[np.bool_]
     flags: NDArray[np.uint8] | None
-
-
-@dataclass(frozen=True, slots=True)
-class RegisterEnds:
-    """The first and the last reading in one file of each register that a series adds up."""
-
-    first_s: int
-    last_s: int
-    first_wh: tuple[Fraction, ...]
-    last_wh: tuple[Fraction, ...]
-    interval_s: int
-    step_max_wh: Fraction
-    """Highest plausible rise of a register in one interval."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -13,6 +13,7 @@ from gridpact.energy.metering.profile import ALLOCATIONS, Role
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
     from datetime import date
+    from fractions import Fraction
     from pathlib import Path
 
     import numpy as np
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.messages.types import LoadCurve
     from gridpact.energy.metering.profile import FormatProfile
-    from gridpact.energy.metering.slots import RegisterEnds
 
 Basis = Literal["bundled", "confirmed", "chosen", "detected"]
 
@@ -81,6 +81,19 @@ class ReadOptions:
     divides_rises: bool = False
     """Whether a register's rise across a gap is divided evenly over it. Bills keep the gap, because
     the times of the energy decide who shares it, and estimating them is the office's choice."""
+
+
+@dataclass(frozen=True, slots=True)
+class RegisterEnds:
+    """The first and the last reading in one file of each register that a series adds up."""
+
+    first_s: int
+    last_s: int
+    first_wh: tuple[Fraction, ...]
+    last_wh: tuple[Fraction, ...]
+    interval_s: int
+    step_max_wh: Fraction
+    """Highest plausible rise of a register in one interval."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
