@@ -75,7 +75,7 @@ class Device:
         self.period_s = rng.choice([20, 20, 30, 50, 300, HOUR_S])
         self.resolution = rng.choice([100, 1000, 1000, 10_000, KWH])
         self.has_topics = rng.random() < 0.3
-        self.faults, self.events, self._delays_ms = [], [], {}
+        self.faults, self.events, self.delays_ms = [], [], {}
         for hour in (2, 12):
             at_s = hour * HOUR_S + rng.randint(0, HOUR_S)
             for _ in range(rng.randint(1, 3)):
@@ -94,7 +94,7 @@ class Device:
         """Add a restart, or a change of the source and back; half of them meet a fault."""
         if self.period_s == 50:  # Once a minute, and each message is a little late.
             self.period_s = 60
-            self._delays_ms = {at_s: rng.randint(1, 900) for at_s in range(60, END_S + 1, 60)}
+            self.delays_ms = {at_s: rng.randint(1, 900) for at_s in range(60, END_S + 1, 60)}
         kind = rng.choice(["saved", "saved", "zero", "source", "source"])
         start_s = rng.randint(2 * HOUR_S, 16 * HOUR_S)
         if rng.random() < 0.5:
@@ -144,7 +144,7 @@ class Device:
             shown = dict.fromkeys(REGISTERS, 0) if fault == "zeros" else values
             if sum(event.kind == "source" and event.end_s <= at_s for event in self.events) == 1:
                 shown = {key._replace(name=f"other/{key.name}"): shown[key] for key in shown}
-            at_ms = (START_S + at_s) * 1000 + self._delays_ms.get(at_s, 0)
+            at_ms = (START_S + at_s) * 1000 + self.delays_ms.get(at_s, 0)
             if self.has_topics:
                 yield from ((at_ms, {register: shown[register]}) for register in reversed(shown))
             else:
@@ -239,7 +239,10 @@ def check_slots(home, device, slots):
     healthy = list_healthy_slots(home, device)
     # Around a change, a slot has no reading until one source has counted all of it.
     missing = set(range(0, end_s, SLOT_S)).difference(slots)
-    changed = set(list_overlapping_slots(changes))
+    # The new source's first message may be due at a slot's start, and arrive just after it.
+    changed = set(
+        list_overlapping_slots((start, end + (end in device.delays_ms)) for start, end in changes)
+    )
     assert (missing - changed).isdisjoint(healthy) if changes else not missing
     step_wh = max(10, device.resolution // 1000)
     period_s = device.period_s
