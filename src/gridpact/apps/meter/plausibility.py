@@ -5,8 +5,7 @@ from __future__ import annotations
 from math import gcd
 
 from gridpact.apps.meter.registers import (
-    MAX_STEP_MILLIWH,
-    NOISE_MILLIWH,
+    W_MS_PER_MILLIWH,
     Limits,
     RegisterState,
     Sample,
@@ -15,22 +14,25 @@ from gridpact.core.units import MS_PER_DAY
 
 MINUTE_MS = 60_000
 HOUR_MS = 60 * MINUTE_MS
-_W_MS_PER_MILLIWH = 3600
+MAX_PERIOD_MS = 330_000
+"""Longest interval in which a load is told from a jump of the register; Tasmota's is 300 s."""
 _MAX_UNSAVED_MS = 15 * MINUTE_MS
 """A saved value lags by at most this time at the highest power: by default 25 kWh, a home's day."""
 
 
 def is_plausible(before: Sample, after: Sample, limits: Limits) -> bool:
     """Return whether the change between two readings is physically plausible."""
-    most_milliwh = limits.highest_w * (after.at_ms - before.at_ms) // _W_MS_PER_MILLIWH
-    return -NOISE_MILLIWH <= after.milliwh - before.milliwh <= MAX_STEP_MILLIWH + most_milliwh
+    most_milliwh = limits.highest_w * (after.at_ms - before.at_ms) // W_MS_PER_MILLIWH
+    increase = after.milliwh - before.milliwh
+    return -limits.noise_milliwh <= increase <= limits.max_step_milliwh + most_milliwh
 
 
 def is_saved_value(state: RegisterState, sample: Sample, limits: Limits) -> bool:
     """Return whether a register has fallen only as far as after a restart from a saved value."""
-    most_milliwh = limits.highest_w * _MAX_UNSAVED_MS // _W_MS_PER_MILLIWH
+    most_milliwh = limits.highest_w * _MAX_UNSAVED_MS // W_MS_PER_MILLIWH
     # A young register that loses most of its value has started from zero instead.
-    return NOISE_MILLIWH < state.last.milliwh - sample.milliwh <= min(most_milliwh, sample.milliwh)
+    fall_milliwh = state.last.milliwh - sample.milliwh
+    return limits.noise_milliwh < fall_milliwh <= min(most_milliwh, sample.milliwh)
 
 
 def can_continue(state: RegisterState, sample: Sample, limits: Limits) -> bool:
@@ -51,7 +53,9 @@ def is_return(state: RegisterState, sample: Sample, limits: Limits) -> bool:
     # A meter that was disconnected lacks that energy, so its value must not undo it. Half is enough
     # for one that was not, because a device that counts by itself may be inexact.
     counted_milliwh = state.total_milliwh - former.total_milliwh
-    has_kept_up = sample.milliwh - former.last.milliwh + NOISE_MILLIWH >= counted_milliwh // 2
+    has_kept_up = (
+        sample.milliwh - former.last.milliwh + limits.noise_milliwh >= counted_milliwh // 2
+    )
     return has_kept_up and not can_continue(state, sample, limits)
 
 
@@ -67,14 +71,37 @@ def has_counted(first: Sample | None, sample: Sample, limits: Limits) -> bool:
     return 0 < first.milliwh < sample.milliwh and is_plausible(first, sample, limits)
 
 
-def find_tolerance(state: RegisterState, sample: Sample) -> int:
+def reverses_fall(state: RegisterState, rise: Sample, load_w: int, limits: Limits) -> bool:
+    """Return whether a step makes up for a fall of the last day, and is too large for the load.
+
+    A device may count on from its saved value, and only later show the meter's true value again.
+    """
+    fall = state.fall
+    # Any load can hide in a longer time in which the meter was not seen to count.
+    span_ms = rise.at_ms - state.alive_ms
+    if fall is None or rise.at_ms - fall.at_ms > MS_PER_DAY or span_ms > MAX_PERIOD_MS:
+        return False
+    increase = rise.milliwh - state.last.milliwh
+    is_as_large = increase + limits.noise_milliwh >= fall.milliwh
+    load_milliwh = load_w * span_ms // W_MS_PER_MILLIWH
+    return is_as_large and not is_load(state, rise, load_milliwh, limits)
+
+
+def is_load(state: RegisterState, rise: Sample, load_milliwh: int, limits: Limits) -> bool:
+    """Return whether a load, which may vary by half, explains a register's rise."""
+    increase = rise.milliwh - state.last.milliwh
+    return increase <= find_tolerance(state, rise, limits) + load_milliwh * 3 // 2
+
+
+def find_tolerance(state: RegisterState, sample: Sample, limits: Limits) -> int:
     """Return the largest rise that needs no explanation: one step of the register's last digit."""
     step_milliwh = gcd(state.resolution_milliwh, sample.milliwh)
     if not state.resolution_milliwh:  # Until the register has risen, assume a power of ten.
-        step_milliwh = MAX_STEP_MILLIWH
-        while state.last.milliwh % step_milliwh or sample.milliwh % step_milliwh:
+        step_milliwh = limits.max_step_milliwh
+        divisor = gcd(state.last.milliwh, sample.milliwh)
+        while step_milliwh > limits.noise_milliwh and divisor % step_milliwh:
             step_milliwh //= 10
-    return max(NOISE_MILLIWH, min(step_milliwh, MAX_STEP_MILLIWH))
+    return max(limits.noise_milliwh, min(step_milliwh, limits.max_step_milliwh))
 
 
 def _fits_former(state: RegisterState, sample: Sample, limits: Limits) -> bool:
@@ -93,6 +120,6 @@ def _is_step_back(state: RegisterState, sample: Sample, limits: Limits) -> bool:
     if former is None or state.last.milliwh >= former.last.milliwh:
         return False
     first_milliwh = state.last.milliwh - (state.total_milliwh - former.total_milliwh)
-    least_milliwh = max(MAX_STEP_MILLIWH, (former.last.milliwh - first_milliwh) // 2)
+    least_milliwh = max(limits.max_step_milliwh, (former.last.milliwh - first_milliwh) // 2)
     is_leap = sample.milliwh - state.last.milliwh > least_milliwh
     return is_leap and _fits_former(state, sample, limits)

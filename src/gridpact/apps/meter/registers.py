@@ -6,12 +6,13 @@ module uses neither a clock nor storage.
 
 from __future__ import annotations
 
-from math import gcd
+from math import ceil, gcd
 from typing import NamedTuple
 
 from gridpact.core.units import MS_PER_DAY, MS_PER_S
 
 MILLIWH_PER_WH = 1000
+W_MS_PER_MILLIWH = 3600
 
 MAX_MEASURED_GAP_MS = 70_000
 """A slot boundary counts as measured if the readings around it are at most this far apart.
@@ -61,6 +62,10 @@ class RegisterState(NamedTuple):
     """The reading from which a new meter would count: where a doubtful value first appeared."""
     joined_ms: int = 0
     """Time of the first reading after a change of the source; 0 if there was no change."""
+    fall: Sample | None = None
+    """Time and size of the latest fall from which the register has counted on."""
+    load_w: int = 0
+    """Mean power between the register's two latest rises."""
 
     @property
     def is_retired(self) -> bool:
@@ -104,6 +109,18 @@ class Limits(NamedTuple):
     """Slot length in seconds."""
     highest_w: int
     """Upper bound on power, above the capacity of the grid connection."""
+    factor: float = 1
+    """The meter's factor. A large one magnifies noise and steps; a small one converts a unit."""
+
+    @property
+    def noise_milliwh(self) -> int:
+        """Tolerated decrease of a register after the factor is applied."""
+        return ceil(NOISE_MILLIWH * max(1, self.factor))
+
+    @property
+    def max_step_milliwh(self) -> int:
+        """Tolerated jump of a register after the factor is applied."""
+        return ceil(MAX_STEP_MILLIWH * max(1, self.factor))
 
 
 def start_tracking(sample: Sample, total_milliwh: int, limits: Limits) -> Update:
@@ -166,7 +183,10 @@ def advance(state: RegisterState, sample: Sample, limits: Limits) -> Update:
     if increase:
         # Behind a factor, a step is no power of ten. A rise from zero says nothing about it.
         resolution = gcd(before.milliwh, milliwh) if before.milliwh else 0
-        advanced = advanced._replace(moved_ms=sample.at_ms, resolution_milliwh=resolution)
+        load_w = increase * W_MS_PER_MILLIWH // max(1, span_ms, sample.at_ms - state.moved_ms)
+        advanced = advanced._replace(
+            moved_ms=sample.at_ms, resolution_milliwh=resolution, load_w=load_w
+        )
     first_ms = before.at_ms // length_ms * length_ms + length_ms
     if first_ms > sample.at_ms:
         return Update(advanced)

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from gridpact.apps.meter.clock import Clock
+from gridpact.apps.meter.fingerprint import compute_fingerprint
 from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.home_assistant import build_state
 from gridpact.apps.meter.messages import MILLIWH, TimedReadings
@@ -58,7 +59,11 @@ async def run_meter(meter: Meter, log: Log) -> None:
         InputError: the settings do not match the source's messages, or another process is running
             this meter.
     """
-    with _lock_store(meter.keep), closing(MeterStore(meter.keep, meter.limits, log)) as store:
+    fingerprint = compute_fingerprint(meter.source, meter.settings.mqtt)
+    with (
+        _lock_store(meter.keep),
+        closing(MeterStore(meter.keep, meter.limits, log, fingerprint)) as store,
+    ):
         try:
             await _Service(meter, store, log).run()
         finally:

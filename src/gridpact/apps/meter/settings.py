@@ -14,6 +14,7 @@ from msgspec import Meta
 
 from gridpact.apps.client.addresses import format_address
 from gridpact.apps.meter.broker import Broker
+from gridpact.apps.meter.factor import ScaledSource
 from gridpact.apps.meter.orders import StandingLimits
 from gridpact.apps.meter.prices import OwnPrices
 from gridpact.apps.meter.registers import Limits
@@ -122,7 +123,8 @@ def read_meter(path: Path, *, signing: bool = False) -> Meter:
         raise InputError([*problems, *error.problems]) from error
     if zone is None or problems:
         raise InputError(problems)
-    limits = Limits(settings.slot_minutes * 60, int(settings.highest_kw * 1000))
+    factor = source.factor if isinstance(source, ScaledSource) else 1
+    limits = Limits(settings.slot_minutes * 60, int(settings.highest_kw * 1000), factor)
     key = settings.orders.unlock(path.parent) if settings.orders and signing else None
     return Meter(
         settings, source, zone, device, path.parent / settings.keep, limits, key, path.parent

@@ -79,6 +79,11 @@ CREATE TABLE IF NOT EXISTS tracking (
 """
 _PROBLEMS = "CREATE TABLE IF NOT EXISTS problems (component TEXT PRIMARY KEY, text TEXT)"
 _NAME = "CREATE TABLE IF NOT EXISTS published_name (id INTEGER PRIMARY KEY, name TEXT)"
+_SOURCE = "CREATE TABLE IF NOT EXISTS source (id INTEGER PRIMARY KEY, fingerprint TEXT)"
+_SOURCE_CHANGED = (
+    "the settings name another source, so counting starts afresh from its first reading; "
+    "the energy since the previous source's last reading is missing"
+)
 
 
 class StoredSlot(NamedTuple):
@@ -107,9 +112,15 @@ class MeterStore:
     """The SQLite store of one meter."""
 
     def __init__(
-        self, path: Path, limits: Limits, log: Callable[[str], None] | None = None
+        self,
+        path: Path,
+        limits: Limits,
+        log: Callable[[str], None] | None = None,
+        fingerprint: str = "",
     ) -> None:
         """Open the database, creating it if necessary; `log` receives each new warning.
+
+        The `fingerprint` identifies the source of the readings; without one, it is unchanged.
 
         Raises:
             InputError: the file has an unsupported format version.
@@ -130,6 +141,10 @@ class MeterStore:
         self._written_ms: dict[Register, int] = {}
         self._reported: set[Register] = set()
         """The registers read since the file was opened, which all belong to one source."""
+        (stored,) = self._database.execute("SELECT max(fingerprint) FROM source").fetchone()
+        self._tracked_fingerprint: str = stored or ""
+        """The source of the registers' states; empty in a store from before version 0.7."""
+        self._fingerprint = fingerprint or self._tracked_fingerprint
 
     def _create_tables(self) -> None:
         execute = self._database.execute
@@ -149,6 +164,7 @@ class MeterStore:
         execute(_PROBLEMS)
         execute(_NAME)
         execute(_TRACKING)
+        execute(_SOURCE)
 
     def _load_states(self) -> dict[Register, RegisterState]:
         execute = self._database.execute
@@ -224,13 +240,16 @@ class MeterStore:
         Returns:
             The slots whose energy is newly known or has changed.
         """
-        superseded = self._find_superseded(readings)
+        # Only a reading changes the source, so that a mistyped address loses no energy.
+        is_new_source = self._tracked_fingerprint not in {"", self._fingerprint}
+        superseded = list(self._states) if is_new_source else self._find_superseded(readings)
         if any(at_ms < self._states[register].last.at_ms for register in superseded):
             return []  # The previous source has counted this time.
         slots = self.retire(superseded)
+        self._tracked_fingerprint = self._fingerprint
         self._reported.update(readings)
         boundaries: list[tuple[Register, Boundary]] = []
-        remarks = []
+        remarks = [(at_ms // MS_PER_S, _SOURCE_CHANGED)] if is_new_source else []
         is_urgent = False
         for register, update in track_message(self._states, at_ms, readings, self._limits).items():
             # No later reading includes the value from which a register counts after a break.
@@ -447,6 +466,9 @@ class MeterStore:
             database.executemany(
                 "INSERT OR REPLACE INTO edges VALUES (?, ?, ?, ?, ?, ?)",
                 [(boundary.at_s, *register, *boundary[1:]) for register, boundary in boundaries],
+            )
+            database.execute(
+                "INSERT OR REPLACE INTO source VALUES (1, ?)", (self._tracked_fingerprint,)
             )
             self._store_warnings(remarks)
             if not boundaries:

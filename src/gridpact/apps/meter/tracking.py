@@ -13,18 +13,22 @@ from typing import NamedTuple
 
 from gridpact.apps.meter.plausibility import (
     HOUR_MS,
+    MAX_PERIOD_MS,
     MINUTE_MS,
     can_continue,
     find_tolerance,
     has_counted,
     is_impossible,
+    is_load,
     is_plausible,
     is_return,
     is_saved_value,
+    reverses_fall,
 )
 from gridpact.apps.meter.registers import (
     MAX_MEASURED_GAP_MS,
     MAX_STEP_MILLIWH,
+    W_MS_PER_MILLIWH,
     Limits,
     RegisterState,
     Sample,
@@ -37,9 +41,6 @@ from gridpact.apps.meter.registers import (
 )
 from gridpact.apps.meter.slots import Register
 from gridpact.core.units import MS_PER_DAY
-
-_MAX_PERIOD_MS = 330_000
-"""Longest interval in which a starting load is told from a catch-up; Tasmota's is 300 s."""
 
 
 class _Meter(NamedTuple):
@@ -147,7 +148,8 @@ def _follow_restart(state: RegisterState, sample: Sample, limits: Limits) -> Upd
     if 0 < saved_milliwh < sample.milliwh:
         if sample.milliwh < state.last.milliwh:
             saved = Sample(state.last.at_ms, saved_milliwh)
-            return Update(state._replace(last=saved, suspect=None, saved_milliwh=0))
+            fall = Sample(sample.at_ms, state.last.milliwh - saved_milliwh)
+            return Update(state._replace(last=saved, suspect=None, saved_milliwh=0, fall=fall))
         return Update(state._replace(lost=True, saved_milliwh=0))
     if sample.milliwh == saved_milliwh or not is_saved_value(state, sample, limits):
         return Update(state)
@@ -202,6 +204,10 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
             warning += f"; the last valid one was {minutes} min older"
         ignored = Update(state._replace(suspect=None), warning=warning)
     elif suspect.milliwh > state.last.milliwh:
+        next_ms = sample.at_ms - suspect.at_ms
+        next_load_w = (sample.milliwh - suspect.milliwh) * W_MS_PER_MILLIWH // next_ms
+        if reverses_fall(state, suspect, max(state.load_w, next_load_w), limits):
+            return _skip_reversal(state, suspect, sample, limits)
         return _confirm_rise(state, suspect, sample, limits)
     else:
         ignored = Update(state._replace(suspect=None))
@@ -221,8 +227,10 @@ def _accept(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits)
     increase = sample.milliwh - state.last.milliwh
     since_ms = state.moved_ms if meter.is_partial else state.alive_ms
     has_rested = state.last.at_ms - since_ms > MAX_MEASURED_GAP_MS
-    is_catch_up = (has_rested or _is_unproven(state)) and increase > find_tolerance(state, sample)
-    if is_catch_up or not is_plausible(state.last, sample, limits):
+    is_jump = increase > find_tolerance(state, sample, limits)
+    is_catch_up = is_jump and (has_rested or _is_unproven(state))
+    is_reversal = reverses_fall(state, sample, state.load_w, limits)
+    if is_catch_up or is_reversal or not is_plausible(state.last, sample, limits):
         return Update(state._replace(suspect=sample))
     # A battery covers a night. After a whole day, the device may never find its meter again.
     if increase <= 0 and sample.at_ms - meter.moved_ms > MS_PER_DAY:
@@ -244,15 +252,15 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
     next_ms = sample.at_ms - rise.at_ms
     period_ms = min(rise.at_ms - state.last.at_ms, next_ms, state.period_ms or next_ms)
     load_milliwh = max(0, sample.milliwh - rise.milliwh) * period_ms // next_ms
-    is_load = increase <= find_tolerance(state, rise) + load_milliwh * 3 // 2
-    is_certain_load = is_load and next_ms <= _MAX_PERIOD_MS
+    may_be_load = is_load(state, rise, load_milliwh, limits)
+    is_certain_load = may_be_load and next_ms <= MAX_PERIOD_MS
     if _is_unproven(state) and not is_certain_load:
         # The new source may have been frozen while the old one counted this energy.
         update = skip_gap(state, rise, limits)
         update = update._replace(state=update.state._replace(moved_ms=rise.at_ms))
     elif is_certain_load or state.last.at_ms - since_ms <= MAX_MEASURED_GAP_MS:
         update = advance(state, rise, limits)
-    elif is_load:  # A rise over a long interval can hide a catch-up, so the zeros are in doubt.
+    elif may_be_load:  # A rise over a long interval can hide a catch-up, so the zeros are in doubt.
         update = redistribute(state, since_ms, state.last, limits)
         update = update.then(advance(update.state, rise, limits))
     else:
@@ -265,6 +273,16 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
             )
             update = update._replace(warning=warning)
     return update.then(advance(update.state, sample, limits))
+
+
+def _skip_reversal(state: RegisterState, rise: Sample, sample: Sample, limits: Limits) -> Update:
+    """Continue after a step back up, whose energy was counted before the register fell."""
+    warning = (
+        f"the register stepped back up from {format_kwh(state.last.milliwh)} to "
+        f"{format_kwh(rise.milliwh)} after its fall; this step is not counted as energy"
+    )
+    gap = skip_gap(state, rise, limits)._replace(warning=warning)
+    return gap.then(advance(gap.state._replace(fall=None, moved_ms=rise.at_ms), sample, limits))
 
 
 def _is_unproven(state: RegisterState) -> bool:
@@ -289,13 +307,15 @@ def _replace_meter(
     gap = skip_gap(state, first, limits)
     new = gap.state._replace(
         saved_milliwh=0,
+        fall=None,
         moved_ms=first.at_ms,
         replaced_ms=replaced_ms,
         former=state._replace(suspect=None, candidate=None, former=None),
     )
     is_zero = sample.milliwh < first.milliwh
     update = _doubt(new, sample) if is_zero else redistribute(new, first.at_ms, sample, limits)
-    return gap._replace(warning=warning).then(update)
+    has_changed = first.milliwh != state.last.milliwh
+    return gap._replace(warning=warning if has_changed else "").then(update)
 
 
 def _resume_former(former: RegisterState, sample: Sample, limits: Limits) -> Update:

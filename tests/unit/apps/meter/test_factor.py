@@ -18,6 +18,7 @@ from gridpact.apps.meter.settings import read_meter
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.mqtt import Mqtt
 from gridpact.apps.meter.store import MeterStore
+from gridpact.core.model import Quality
 from gridpact.operations.agents.history import Direction
 
 
@@ -33,6 +34,23 @@ def test_factor_is_applied_exactly(factor):
 def test_factor_of_one_keeps_the_registers_names():
     readings = RegisterFinder(RegisterNames(factor=1.0)).find(b'{"E_in": 2}')
     assert readings == {Register(Direction.IMPORT, "E_in"): 2_000_000}
+
+
+@pytest.mark.parametrize(("step_wh", "jitter_wh"), [(10, 0), (1000, 0), (1, 5)])
+def test_steps_and_jitter_behind_a_factor_leave_slots_measured(tmp_path, step_wh, jitter_wh):
+    """A load of 3 kW is read for 28 hours through current transformers."""
+    (tmp_path / "meter.toml").write_text('[source]\ntopic = "#"\nfactor = 40\n')
+    meter = read_meter(tmp_path / "meter.toml")
+    with closing(MeterStore(meter.keep, meter.limits)) as store:
+        for at_s in range(0, 28 * 3600 + 1, 30):
+            shown_wh = 101_000 + at_s // 48 // step_wh * step_wh - jitter_wh * (at_s % 900 == 300)
+            store.take(
+                (NOON_S + at_s) * 1000, {Register(Direction.IMPORT, "in"): 40_000 * shown_wh}
+            )
+        slots = [slot.energy for slot in store.since(0)]
+        assert store.remarks(0) == []
+    assert sum(slot.import_wh for slot in slots) == 40 * (shown_wh - 101_000)
+    assert {slot.quality for slot in slots} == {Quality.MEASURED}
 
 
 @pytest.mark.parametrize("names", ["", 'import = ["E_in"]\n'])

@@ -238,6 +238,35 @@ def test_saved_value_before_the_true_one_is_not_counted_twice(store):
     assert list_slots(store) == [(n, 225, 0, n in {0, 3}) for n in range(4)]
 
 
+@pytest.mark.parametrize("fall_kwh", [0.1, 0.5, 20])
+@pytest.mark.parametrize("period_s", [10, 60])
+def test_step_back_up_after_a_fall_is_not_counted(store, fall_kwh, period_s):
+    def read(at_s):
+        is_stale = 1200 < at_s < 2400
+        return {"day": draw_900_w(at_s)["day"] - fall_kwh * is_stale, "sun": 700}
+
+    feed(store, 0, 4501, read, period_s)
+    assert sum_import_wh(store) == 5 * 225 - 2 * period_s // 4
+    assert [slot[3] for slot in list_slots(store)] == [True, False, False, True, True]
+
+
+def test_load_with_steps_as_large_as_the_fall_is_counted(store):
+    """From the third slot on, 9 kW more draw 150 Wh between two readings, until the fifth."""
+
+    def read(at_s):
+        load_kwh = min(max(at_s - 1800, 0), 1800) / 400
+        return {"day": draw_900_w(at_s)["day"] - 0.1 * (at_s > 1200) + load_kwh}
+
+    feed(store, 0, 4501, read, 60)
+    assert list_slots(store)[2:] == [(2, 2475, 0, True), (3, 2475, 0, True), (4, 225, 0, True)]
+
+
+def test_exchange_is_not_reported_for_a_register_that_did_not_change(store):
+    feed(store, 0, 1000, draw_900_w)
+    feed(store, 1000, 2000, lambda at_s: {"day": at_s / 4000, "sun": 700})
+    assert [text.partition(":")[0] for _, text in store.remarks(0)] == ["day"]
+
+
 def test_leap_back_to_a_young_meter_is_no_energy(store):
     feed(store, 0, 1000, lambda at_s: {"day": 30 + at_s / 4000})
     feed(store, 1000, 2000, lambda at_s: {"day": at_s / 4000})
