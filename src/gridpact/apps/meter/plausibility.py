@@ -107,8 +107,9 @@ def find_tolerance(state: RegisterState, sample: Sample, limits: Limits) -> int:
 def _fits_former(state: RegisterState, sample: Sample, limits: Limits) -> bool:
     if state.former is None or state.last.at_ms - state.replaced_ms > MS_PER_DAY:
         return False
-    # A lost meter's zeros also fit an old register that never counted.
-    return sample.milliwh > 0 and can_continue(state.former, sample, limits)
+    # Zeros identify no meter: they may have come from a device that had lost it.
+    has_values = sample.milliwh > 0 and state.former.last.milliwh > 0
+    return has_values and can_continue(state.former, sample, limits)
 
 
 def _is_step_back(state: RegisterState, sample: Sample, limits: Limits) -> bool:

@@ -336,6 +336,13 @@ def test_zeros_before_the_first_true_reading_are_no_base(store):
     assert store.totals() == {Direction.IMPORT: 225, Direction.EXPORT: 0}
 
 
+def test_new_meter_is_no_return_to_the_zeros_before_the_first_reading(store):
+    feed(store, 0, 900, lambda _: {"day": 0})
+    feed(store, 900, 1801, lambda at_s: {"day": 8000 + at_s / 4000})
+    feed(store, 9000, 9901, lambda at_s: {"day": 30 + at_s / 4000})
+    assert sum_import_wh(store) == 2 * 225
+
+
 def test_register_that_fails_alone_leaves_the_others_counting(store):
     feed(store, 0, 1000, draw_900_w)
     feed(store, 1000, 12_000, lambda at_s: draw_900_w(at_s) | {"sun": 0})
