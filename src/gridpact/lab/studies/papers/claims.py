@@ -4,6 +4,8 @@ An answer is a function that reads the studies' results and gives a verdict on t
 our results is hard-coded here. Only `compare_with_control` can give the verdict "reproduced": it
 applies one test to our result and to a control, and the control must fail it. Whether a passed test
 is evidence is our judgement, which each claim states through `chosen` or `by_construction`.
+Whether a failed test refutes the paper is too, which a claim denies through `on_stand_in`.
+`docs/studies/papers.md` has the rules for both.
 """
 
 from __future__ import annotations
@@ -34,25 +36,25 @@ class Verdict(StrEnum):
 
 MEANINGS: dict[str, str] = {
     Verdict.REPRODUCED: (
-        "The claim holds in a simulation, also in the configuration that gridpact runs. The same "
-        "test fails on a control, which is a second run with the mechanism switched off or "
-        "overloaded, and no input of ours decides the result."
+        "The claim holds for the paper's own mechanism, and no input or reading of ours decides "
+        "the result. The same test fails on a control, which is a second run with the mechanism "
+        "switched off or overloaded."
     ),
     Verdict.BY_CONSTRUCTION: (
-        "The claim restates a rule or formula that we implemented. The test checks our code, and "
-        "is no evidence for the paper."
+        "The claim restates a rule, formula or example from which we built the mechanism. The "
+        "test checks our code, and is no evidence for the paper."
     ),
     Verdict.SHAPE: (
-        "The trend matches, but the amounts differ, an input or set-up that we chose decides the "
-        "result, or no control fails the test."
+        "The trend matches, but the amounts differ, an input, set-up or reading that we chose "
+        "decides the result, or no control fails the test."
     ),
     Verdict.NOT: (
-        "Our result contradicts the claim, in the paper's configuration or in the one that "
-        "gridpact runs, and not merely because our data stand in for the paper's."
+        "The paper's own mechanism contradicts the claim, under the paper's assumptions and "
+        "under every reading that our copy allows."
     ),
     Verdict.UNKNOWN: (
-        "The claim is untested. Our copy of the paper lacks the data for a comparison, or only "
-        "our stand-in for those data contradicts the claim."
+        "The claim is untested. Our copy of the paper lacks the data or the mechanism, or only "
+        "our stand-in or our reading contradicts the claim."
     ),
     Verdict.UNTRIED: "This overview does not simulate it.",
 }
@@ -128,7 +130,7 @@ class Paper:
     data: Mapping[str, str]
     """Input data and their sources."""
     readings: Mapping[str, str]
-    """Flaws of the paper and gaps in our copy of it, each with our resolution."""
+    """Open points of the paper and gaps in our copy of it, each with our reading."""
     shown: Sequence[tuple[str, str, str]]
     """(location in the paper, study, title of its table or name of its plot)."""
 
@@ -230,16 +232,29 @@ def by_construction(rule: str, check: Answer) -> Answer:
     return answer
 
 
-def on_stand_in(check: Answer) -> Answer:
-    """Return an answer for a claim about the paper's own data, which our stand-in cannot refute."""
+def on_stand_in(check: Answer, reason: str = UNTESTED) -> Answer:
+    """Return an answer for a claim that a stand-in of ours cannot refute, be it data or a reading.
+
+    Args:
+        reason: why a failed check leaves the claim untested.
+    """
 
     def answer(studies: Studies) -> Finding:
         finding = check(studies)
         if finding.verdict is Verdict.NOT:
-            return replace(finding, gap=f"{UNTESTED}; {finding.gap}", verdict=Verdict.UNKNOWN)
+            return replace(finding, gap=f"{reason}; {finding.gap}", verdict=Verdict.UNKNOWN)
         return finding
 
     return answer
+
+
+def on_own_design(reason: str, check: Answer) -> Answer:
+    """Return an answer whose result is no evidence either way: "cannot be known".
+
+    Args:
+        reason: the mechanism that we designed, or the input that we fitted to the claim.
+    """
+    return lambda studies: replace(check(studies), gap=reason, verdict=Verdict.UNKNOWN)
 
 
 def from_claim(
