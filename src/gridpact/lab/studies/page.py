@@ -7,7 +7,6 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from textwrap import fill
 
 from msgspec.json import decode, encode
 
@@ -15,6 +14,7 @@ from gridpact.core.files import write_atomically
 from gridpact.core.output_files import replace_output
 from gridpact.core.text.markup import Html, joined, tag, text_of
 from gridpact.lab.studies.plots import Plot
+from gridpact.lab.studies.text_table import WORDS, format_table
 from gridpact.simulation.reports.page.document import document
 from gridpact.simulation.reports.page.elements import (
     Heading,
@@ -26,10 +26,6 @@ from gridpact.simulation.reports.page.elements import (
 
 PAGE = "index.html"
 MINUS, SPACE = "\N{MINUS SIGN}", "\N{NO-BREAK SPACE}"
-TERMINAL = 80
-"""Terminal width in columns."""
-WORDS = 20
-"""A column with a cell longer than this many characters is treated as prose and wrapped."""
 
 Progress = Callable[[int, int], object]
 """Callback that receives the number of finished steps and the total."""
@@ -64,21 +60,12 @@ class Table:
 
     @property
     def text(self) -> str:
-        """The table for a terminal: columns if they fit, otherwise one paragraph per row."""
-        rows = [
-            tuple(text_of(cell) if isinstance(cell, Html) else cell for cell in row)
+        """The table for a terminal."""
+        head, *rows = (
+            [text_of(cell) if isinstance(cell, Html) else cell for cell in row]
             for row in (self.head, *self.rows)
-        ]
-        first, *others = (max(map(len, column)) for column in zip(*rows, strict=True))
-        if first + sum(others) + 2 * len(others) <= TERMINAL:
-            return "\n".join(
-                "  ".join((row[0].ljust(first), *map(str.rjust, row[1:], others))) for row in rows
-            )
-        return "\n".join(
-            fill(text, TERMINAL, initial_indent=indent, subsequent_indent=indent)
-            for row in rows
-            for indent, text in (("  ", row[0]), ("    ", "; ".join(filter(None, row[1:]))))
         )
+        return format_table(head, rows)
 
     @property
     def html(self) -> Html:
