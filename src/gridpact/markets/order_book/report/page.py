@@ -48,9 +48,13 @@ class OrderBookReport(MarketReport):
         served_first = cls.served_first or f"at equal prices {TIE_TEXTS[scenario.tie]}"
         return f"{super().describe_rules(scenario)}; {served_first}"
 
+    def sections(self, timeline: Timeline) -> list[Section]:
+        """Return the prices, and the order book that shows how the market arrives at them."""
+        return [*super().sections(timeline), self.book()]
+
     def details(self, timeline: Timeline) -> list[Section]:
-        """Return the order-book section, and the gate section if slots have several gates."""
-        return [self.book(), *self.gates()]
+        """Return the gate section if slots have several gates."""
+        return [*self.gates()]
 
     def pricing(self, state: SlotState) -> str:
         """Return the caption that explains the trade prices of the plotted book."""

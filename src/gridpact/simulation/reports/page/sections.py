@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from gridpact.core.model import AccountMode, RunResult
+from gridpact.core.registry import MARKETS
 from gridpact.core.text.amounts import (
     count_text,
     energy_text,
@@ -40,6 +41,14 @@ from gridpact.simulation.reports.winners import winners_lists
 SHOWN_S = 0.0005
 """Shortest timing that is shown; a shorter one would round to 0 ms."""
 
+_AUTHORS = {
+    "AEPS22": "Wang et al. 2022",
+    "CESDT23": "Wang et al. 2023",
+    "WANG24": "Wang et al. 2024",
+    "XIONG23": "Xiong et al. 2023",
+}
+"""The papers that have a page in the manual and define a market, by citation key."""
+
 
 def opening(result: RunResult, market: MarketReport, parts: Sequence[Section]) -> Html:
     """Render the page header with members' gains and losses."""
@@ -57,11 +66,28 @@ def opening(result: RunResult, market: MarketReport, parts: Sequence[Section]) -
             class_="masthead",
         ),
         tag("h1", market.winners() or market.headline()),
+        tag("p", _name_market(result), class_="lead"),
         tag("p", off_bill, class_="lead") if off_bill else Html(),
         brought,
         tag("p", market.lead(), class_="lead"),
         tag("nav", *links, aria_label="Parts of this page"),
     )
+
+
+def _name_market(result: RunResult) -> Html:
+    """Name the market design, its rule, and the paper or other source on which it is based."""
+    name = result.scenario.mechanism
+    listing = MARKETS[name]
+    text = f". {listing.summary}."
+    if listing.source.startswith("["):  # A user's own market cites nothing.
+        key = listing.source[1:].partition("]")[0]
+        source = f"{_AUTHORS[key]} {listing.source}" if key in _AUTHORS else listing.source
+        topic = key.lower() if key in _AUTHORS else "sources"
+        text += f" It is based on {source}; see "
+        return joined(
+            "Market: ", tag("strong", name), text, tag("code", f"gridpact manual {topic}"), "."
+        )
+    return joined("Market: ", tag("strong", name), text)
 
 
 def list_winners(result: RunResult, market: MarketReport, pages: Mapping[str, str]) -> Html:

@@ -14,6 +14,7 @@ import re
 from pathlib import Path
 
 import msgspec
+import pytest
 from tests.unit.simulation.reports.pages import (
     Page,
     embedded_files,
@@ -82,6 +83,17 @@ def test_page_begins_with_gains_and_losses(trading_run: RunResult) -> None:
     )
 
 
+@pytest.mark.parametrize(("market", "source"), [("auction", "[WANG24]"), ("muda", "[MUDA]")])
+def test_header_names_the_market_and_its_source(
+    trading_run: RunResult, market: str, source: str
+) -> None:
+    scenario = dataclasses.replace(trading_run.scenario, mechanism=market)
+    run = dataclasses.replace(trading_run, scenario=scenario)
+    first = parse_report(run).all("p")[0]
+    assert market in first.text
+    assert source in first.text
+
+
 def test_bills_add_up_to_the_totals_row(trading_run: RunResult) -> None:
     cells = [
         cell for cell in parse_report(trading_run).all("td") if "data-value" in cell.attributes
@@ -122,8 +134,8 @@ def test_estimated_bills_are_marked(trading_run: RunResult) -> None:
 def test_background_is_folded_and_the_rest_is_open(full_run: RunResult) -> None:
     page = parse_report(full_run)
     parts = [(part.attributes["id"], part.attributes.get("class")) for part in page.all("section")]
-    assert parts[:3] == [("energy", None), ("prices", None), ("bills", None)]
-    assert {kind for _, kind in parts[3:]} == {"folded"}
+    assert parts[:4] == [(name, None) for name in ("energy", "prices", "order-book", "bills")]
+    assert {kind for _, kind in parts[4:]} == {"folded"}
     assert "open" not in {name for element in page.all("details") for name in element.attributes}
 
 
