@@ -504,12 +504,12 @@ _SERVER = Group(
 )
 
 _LAB = Group(
-    "Reproduce papers, run benchmarks, and test under faults.",
+    "Test papers' claims, run benchmarks, and inject faults.",
     {
         "Measure": {
             "study": Command(
                 "lab.study:study",
-                "Reproduce a paper's claims, and compare the figures.",
+                "Test a paper's claims, and compare the figures.",
                 former="study",
             ),
             "bench": Command("lab.bench:bench", "Run performance benchmarks.", former="bench"),

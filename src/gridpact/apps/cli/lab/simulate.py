@@ -35,7 +35,7 @@ def simulate(
     profile: Annotated[
         str,
         typer.Option(
-            help="Protocol variant: hardened, or paper (as published, including its flaws)."
+            help="Protocol variant: hardened, or paper (our reading of the publication)."
         ),
     ] = "hardened",
     seeds: Annotated[

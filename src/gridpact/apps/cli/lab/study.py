@@ -1,4 +1,4 @@
-"""`study`: reproduce the claims of the source papers."""
+"""`study`: test the claims of the source papers."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def study(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Reproduce a paper's claims, and compare its figures with gridpact's.
+    """Test a paper's claims, and show gridpact's figures beside its own.
 
     * `papers`: all claims of the five papers; it runs the other studies, for about four minutes
     * `consensus`: weighted Raft (Xiong et al. 2023, XIONG23)

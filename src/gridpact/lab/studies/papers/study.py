@@ -82,7 +82,7 @@ def study_of(studies: Studies) -> Study:
         [
             _count_table(judged),
             Pairs("Meaning of the verdicts", MEANINGS),
-            _control_table(every),
+            *_list_control_tables(every),
             Claims(every, JUDGED_HEAD, "Every claim"),
         ],
         {
@@ -112,18 +112,15 @@ def _count_table(judged: dict[str, list[EvaluatedClaim]]) -> Table:
     return Table("Claims by verdict", ("verdict", *links, "all"), rows)
 
 
-def _control_table(claims: Sequence[EvaluatedClaim]) -> Table:
-    """Tabulate the reproduced claims with their controls."""
+def _list_control_tables(claims: Sequence[EvaluatedClaim]) -> list[Table]:
+    """Tabulate the reproduced claims with their controls, if there are any."""
     rows = [
         (claim.name, claim.ours, claim.control, claim.control_result)
         for claim in claims
         if claim.verdict is Verdict.REPRODUCED
     ]
-    return Table(
-        "Reproduced claims and their controls",
-        ("claim", "ours", "control", "result of the control"),
-        rows,
-    )
+    head = ("claim", "ours", "control", "result of the control")
+    return [Table("Reproduced claims and their controls", head, rows)] if rows else []
 
 
 def _page(paper: Paper, claims: Sequence[EvaluatedClaim], studies: Studies) -> Study:
@@ -134,7 +131,7 @@ def _page(paper: Paper, claims: Sequence[EvaluatedClaim], studies: Studies) -> S
         paper.lead,
         [
             Claims(claims, JUDGED_HEAD),
-            Pairs("Flaws of the paper, gaps in our copy, and how we resolve them", paper.readings),
+            Pairs("Open points of the paper, gaps in our copy, and our readings", paper.readings),
             Pairs("Data and seeds", paper.data),
             *(_part(studies[study], name, place) for place, study, name in paper.shown),
         ],
