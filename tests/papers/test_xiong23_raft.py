@@ -1,8 +1,9 @@
-"""Claims of [XIONG23] about elections: fast on a LAN, and none at all on a wide network.
+"""Claims of [XIONG23] about elections, and what our reading does on a wide network.
 
-The paper's timeout is 100 + 5 n_i ms, n_i the rank by weight. Here five replicas on a bench with
-constant or spread delays elect their first leader and, when it is gone, the next. The numbers are
-printed (`pytest -s`); each is from many seeds, all of them counted.
+The paper's timeout is 100 + 5 n_i ms, n_i the rank by weight. In our reading, as in Raft, a
+candidate waits for votes no longer than that. Here five replicas on a bench with constant or spread
+delays elect their first leader and, when it is gone, the next. The numbers are printed
+(`pytest -s`); each is from many seeds, all of them counted.
 """
 
 from __future__ import annotations

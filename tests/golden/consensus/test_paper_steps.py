@@ -28,7 +28,7 @@ STEPS = {
     ("consensus", 1): "the leader adds the request to its log and sends it to all",
     ("consensus", 2): "followers copy it, then confirm",
     ("consensus", 3): "more than half of the weight: applied, the client answered",
-    ("consensus", 4): "the leader waits for the others until all have the log",
+    ("consensus", 4): "the leader replicates until all have the log; ours does not wait for that",
 }
 Function = tuple[str, str]
 """A pair of (file name, function name)."""

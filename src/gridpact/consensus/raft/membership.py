@@ -99,12 +99,13 @@ class JointChange:
 
 
 class ChangeAtApply:
-    """The paper's rule: new weights take effect when their entry is applied.
+    """Our reading of the paper: a replica switches to new weights when it applies their entry.
 
     UNSAFE: two replicas can use different weights at the same time and form disjoint majorities.
     The rule exists only to demonstrate this.
 
-    Source: [XIONG23], section 4.1, weights updated when a trade is metered.
+    Source: [XIONG23], section 2.1, updates the weights after every trade and every consensus. Ours:
+    the moment at which each replica switches, which the paper does not give.
     """
 
     def in_force(self, log: Log, commit: int) -> Configuration:

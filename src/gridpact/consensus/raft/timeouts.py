@@ -44,8 +44,8 @@ class RandomTimeout:
 class PaperRankTimeout:
     """A fixed timeout of 100 + 5 n_i ms, where n_i is the rank. Source: [XIONG23], eq. (7).
 
-    If message delays far exceed the 5 ms between ranks, no leader is elected: every replica becomes
-    a candidate before the first vote request arrives.
+    Ours: as in Raft, a candidate starts a new election after the same timeout. No leader is then
+    elected if votes take longer than that to return.
     """
 
     def election_ms(self, rank: int, random: Random) -> int:

@@ -1,6 +1,6 @@
 """The Raft variants, each composed of a quorum rule, a timeout rule and a change rule.
 
-The `paper` profile follows the publication, flaws included. Deployments use `hardened`.
+The `paper` profile is our reading of the publication. Deployments use `hardened`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ LEAST_MS = 50
 
 
 class Profile(Enum):
-    """Whether a protocol follows its paper literally or includes our fixes."""
+    """Whether a protocol follows our reading of its paper, or adds our safeguards."""
 
     PAPER = "paper"
     HARDENED = "hardened"
