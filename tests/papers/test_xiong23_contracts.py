@@ -26,7 +26,7 @@ ROUNDS = 8
 
 @cache
 def season() -> Season:
-    return simulate_season(OUR_RULES, rounds=ROUNDS)
+    return simulate_season(PAPER_RULES, rounds=ROUNDS)
 
 
 def test_only_those_who_default_pay_penalties() -> None:
@@ -54,11 +54,13 @@ def test_credit_grows_ever_slower_with_compliance_and_falls_after_a_default() ->
     assert default == pytest.approx(0.7 * kept, abs=1e-4)  # whole Wh
 
 
-def test_a_joint_default_is_free_by_the_paper_without_credit_and_not_by_our_rules() -> None:
+def test_a_joint_default_without_credit_is_free_under_both_readings_but_not_our_rules() -> None:
     """10 kWh at .55: losses of 1.60 and 1.50, and a tenth on top. Source: (32)-(33), epsilon."""
     assert joint_default(PAPER_RULES, 0) == 0
     assert joint_default(DEFAULT_RULES, 0) == pytest.approx(3.41)
     assert joint_default(PAPER_RULES, 50) == 100
+    assert joint_default(study.MULTIPLIED_RULES, 0) == 0
+    assert joint_default(study.MULTIPLIED_RULES, 50) == pytest.approx(50 * (1.60 + 1.50))
 
 
 def test_wash_trading_lowers_other_scores_only_without_a_cap() -> None:
@@ -75,9 +77,7 @@ def test_wash_trading_lowers_other_scores_only_without_a_cap() -> None:
     assert others_lose(OUR_RULES) > 10
 
 
-def test_the_study_reports_published_and_own_results(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_study_judges_the_papers_rules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         study, "simulate_season", lambda rules: simulate_season(rules, rounds=ROUNDS)
     )
@@ -88,6 +88,10 @@ def test_the_study_reports_published_and_own_results(
     assert claims["participants that pay penalties"]["ours"] == "17 and 29"
     assert claims["members with more credit get a larger share of the fines"]["ours"] == "yes"
     assert len(json.loads((tmp_path / "out" / "study.json").read_text())["participants"]) == 30
+    # Under our own rules the fine would be smaller, because it scales with the loss.
+    row = json.loads((tmp_path / "out" / "study.json").read_text())["participants"][16]
+    lost_points = season().credit[-2]["p17"] - season().credit[-1]["p17"]
+    assert float(row["fine"]) == pytest.approx(-lost_points, abs=0.01)
     errors = json.loads((tmp_path / "out" / "study.json").read_text())["limit_errors"]
     assert errors == {"ours": 0, "control": 5}
     assert "Generators on the last day" in (tmp_path / "out" / "index.html").read_text("utf-8")

@@ -87,8 +87,9 @@ def wide() -> dict[str, Mean]:
 
 @seeds(1, 3)
 def test_three_participants_share_all_weighted_elections(seed: int) -> None:
-    """146 / 24 / 30 for 1 / 2 / 5 in the paper. Here, seeds 0 to 2: nobody else wins, and 1 wins
-    more than half of all. Source: section 5.2.1, table 4, with gamma = 0.
+    """With our fitted volumes and seeds 0 to 2, only 1, 2 and 5 win, and 1 wins more than half.
+
+    Source: section 5.2.1, table 4, with gamma = 0.
     """
     won = winners(weighted_elections(season_of(seed)))
     assert won["p01"] + won["p02"] + won["p05"] == 200
@@ -143,13 +144,9 @@ def test_equal_delays_save_nothing() -> None:
     assert {mean.mean for mean in savings(EQUAL_US, 3).values()} == {0.0}
 
 
-def test_weights_save_about_nine_percent(near: dict[str, Mean]) -> None:
-    """About 9 % in the paper, 9.3 % (N); here 9.1 % with a standard error of 0.9, 40 seeds.
-
-    Source: section 5.2.3.
-    """
+def test_weights_save_time_with_the_fitted_delays(near: dict[str, Mean]) -> None:
+    """The manual's figure, over 40 seeds. The delays are fitted, so it is no evidence for 5.2.3."""
     assert near[BY_SCORE].mean == pytest.approx(0.091, abs=0.1 * POINT)
-    assert abs(near[BY_SCORE].mean - 0.093) < near[BY_SCORE].error
 
 
 def test_wider_delays_save_more(wide: dict[str, Mean]) -> None:

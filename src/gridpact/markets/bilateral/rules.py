@@ -29,7 +29,7 @@ class FineMode(IntEnum):
     SCALED = 1
     """The fine is the counterparty's loss times the lost credit points, divided by 100."""
     POINTS = 2
-    """The fine is one currency unit per lost credit point, as in [XIONG23]."""
+    """The fine is one currency unit per lost credit point: one reading of [XIONG23], (32)."""
 
 
 class JointDefault(IntEnum):
@@ -46,7 +46,7 @@ class PenaltyRules(Wire, frozen=True):
 
     fine: FineMode
     fine_permille: Quantity
-    """Factor that scales the fine, in thousandths; kappa in [XIONG23]."""
+    """Factor that scales the fine, in thousandths."""
     floor_permille: Quantity
     """Minimum fine, in thousandths of the loss; it applies even with no credit left to lose."""
     joint_default: JointDefault
@@ -67,7 +67,11 @@ class BilateralRules(Wire, frozen=True):
 
 PENALTIES = PenaltyRules(FineMode.SCALED, 1000, 100, JointDefault.SHARED)
 PAPER_PENALTIES = PenaltyRules(FineMode.POINTS, 1000, 0, JointDefault.FREE)
-"""The penalty rules as published. Source: [XIONG23], (32)-(33)."""
+"""Our reading of [XIONG23], (32)-(33), in which each lost credit point costs one currency unit.
+
+Our copy has lost all brackets, so the lost points may multiply the loss instead. That reading is
+`FineMode.SCALED` with a factor of 100.
+"""
 DEFAULT_RULES = BilateralRules(
     contracts_per_slot=32,
     handling_fee_nano=0,
@@ -78,7 +82,7 @@ DEFAULT_RULES = BilateralRules(
 PAPER_RULES = msgspec.structs.replace(
     DEFAULT_RULES, penalties=PAPER_PENALTIES, scored_pair_wh=QUANTITY_MAX
 )
-"""The rules of [XIONG23], which has no cap per pair."""
+"""Our reading of the rules of [XIONG23], which has no cap per pair."""
 
 
 def price_band(tariff: SlotTariff | SlotPrices) -> range:

@@ -85,7 +85,7 @@ def test_a_joint_default_pays_both_losses_to_other_members() -> None:
     assert amounts_by_member(bench, LineKind.FINE_SHARE) == {"ann": 860_000_000, "cem": 860_000_000}
 
 
-def test_the_papers_rules_take_one_unit_a_point_and_no_loss_of_a_joint_default() -> None:
+def test_our_reading_of_the_paper_takes_one_unit_a_point_and_no_loss_of_a_joint_default() -> None:
     bench = two_days({"sol": 5_000, "bea": -6_000}, LITERAL)
     assert amounts_by_member(bench, LineKind.DAMAGES) == {}
     assert amounts_by_member(bench, LineKind.FINE) == {"sol": -25 * UNIT, "bea": -20 * UNIT}

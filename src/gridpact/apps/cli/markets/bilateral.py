@@ -53,7 +53,8 @@ def clear_bilateral(
         ),
     ] = "first",
     penalties: Annotated[
-        str, typer.Option(help="Penalty rules: ours (gridpact's) or paper (those of [XIONG23]).")
+        str,
+        typer.Option(help="Penalty rules: ours (gridpact's) or paper (our reading of [XIONG23])."),
     ] = "ours",
     contract_minutes: Annotated[
         int | None,

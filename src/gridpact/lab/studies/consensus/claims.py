@@ -33,6 +33,11 @@ DECAY = 0.951229
 """Factor exp(-0.05) by which credit decays every 30 rounds."""
 PAPER_WON = {"p01": 146, "p02": 24, "p05": 30}
 """Wins in 200 weighted elections; no other participant wins. Source: [XIONG23], section 5.2.1."""
+FITTED_VOLUMES = (
+    "not comparable: our copy lacks the volumes and carbon balances, and we fitted ours so that "
+    "these three win"
+)
+FITTED_DELAYS = "not comparable: our copy gives no link delays, and we fitted ours to this figure"
 
 
 def credit_curves(
@@ -90,22 +95,21 @@ def score_claims() -> list[Claim]:
         ("time until credit is below 1, with a shortfall of 10 %", f"{mild_below} rounds"),
     ]
     return [
-        Claim(name, "not in our copy", ours, "computed from the paper's formulas")
+        Claim(name, "not in our copy", ours, "computed from our reading of the paper's formulas")
         for name, ours in rows
     ]
 
 
 def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
-    """Compare the winners of 200 weighted and 200 plain Raft elections with the paper's."""
+    """Report the winners of 200 weighted and 200 plain Raft elections."""
     others = sum(won.values()) - sum(won[name] for name in PAPER_WON)
     counts = sorted(plain.values())
     return [
         Claim(
             "weighted Raft: elections won by participants 1 / 2 / 5",
             " / ".join(map(str, PAPER_WON.values())),
-            " / ".join(str(won[name]) for name in PAPER_WON),
-            f"shape only; other participants won {others}. We chose the volumes, because our "
-            "copy lacks the paper's",
+            " / ".join(str(won[name]) for name in PAPER_WON) + f" (fitted); others won {others}",
+            FITTED_VOLUMES,
         ),
         Claim(
             "plain Raft: elections won by each of 30 participants",
@@ -116,19 +120,8 @@ def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
     ]
 
 
-def gap_to(theirs: float, estimate: Mean) -> str:
-    """Describe the distance of a mean from a published share, in points and standard errors.
-
-    >>> gap_to(0.09, Mean(0.092, 0.013))
-    '+0.2 points, 0.2 standard errors'
-    """
-    difference = estimate.mean - theirs
-    errors = f", {abs(difference) / estimate.error:.1f} standard errors" if estimate.error else ""
-    return f"{100 * difference:+.1f} points{errors}"
-
-
 def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
-    """Compare the commit time that weights save with the paper's, by range of round-trip times."""
+    """Report the commit time that weights save, by range of round-trip times."""
 
     def format_saving(bounds: str, kind: str) -> str:
         estimate = savings[bounds][kind]
@@ -145,8 +138,8 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
         Claim(
             "total time saved after 200 rounds",
             "about 9 %",
-            f"{format_saving(near, PAPER)} with round trips {near}",
-            f"{gap_to(0.09, savings[near][PAPER])}; our copy gives no delays",
+            f"{format_saving(near, PAPER)} with the fitted round trips {near}",
+            FITTED_DELAYS,
         ),
         Claim(
             f"time saved with round trips {wide}",
@@ -157,24 +150,24 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
         Claim(
             "time saved by an unweighted commit quorum of 13 out of 30",
             NOT_GIVEN,
-            f"{format_saving(near, FLEXIBLE)} with the narrow range of delays, "
-            f"{format_saving(wide, FLEXIBLE)} with the wide one",
+            f"{format_saving(near, FLEXIBLE)} with the fitted delays, "
+            f"{format_saving(wide, FLEXIBLE)} with the wide range",
             "with uniform delays, waiting for 3 fewer replies out of 30 saves 9.0 % and 13.3 %",
         ),
         Claim(
             "time saved without the participation score",
             NOT_GIVEN,
-            f"{format_saving(near, NO_PART)} with the narrow range of delays, "
-            f"{format_saving(wide, NO_PART)} with the wide one",
-            "the participation score causes most of the saving",
+            f"{format_saving(near, NO_PART)} with the fitted delays, "
+            f"{format_saving(wide, NO_PART)} with the wide range",
+            "the participation score causes most of the saving, as section 5.2.2 says",
         ),
     ]
     claims += [
         Claim(
             f"ours: time saved with bounded weights ({epoch_kind(faulty)})",
             NOT_GIVEN,
-            f"{format_saving(near, epoch_kind(faulty))} with the narrow range of delays, "
-            f"{format_saving(wide, epoch_kind(faulty))} with the wide one",
+            f"{format_saving(near, epoch_kind(faulty))} with the fitted delays, "
+            f"{format_saving(wide, epoch_kind(faulty))} with the wide range",
             "bounding the weights reduces the saving",
         )
         for faulty in EPOCH_FAULTS
@@ -219,6 +212,7 @@ def timeout_claims(lan: SweepPoint, wan: SweepPoint) -> list[Claim]:
             "WAN, 40 to 100 ms one way: successful elections with the paper's rank-based timeout",
             NOT_GIVEN,
             f"{format_elected(PAPER_RANK)} within 10 s",
+            "in our reading, a candidate waits for votes no longer than this timeout; "
             f"{wan.members} members; with 5 to 9 members, some samples have links fast enough to "
             "elect a leader",
         ),

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from gridpact.lab.studies.consensus.claims import PAPER_WON
 from gridpact.lab.studies.consensus.elections import (
     HARDENED_RANK,
     PAPER_RANDOM,
@@ -108,13 +107,13 @@ def winners_plot(won: Mapping[str, int], plain: Mapping[str, int]) -> Plot:
     return draw_bars(
         "elections",
         "Winners of 200 elections",
-        "With rank-based timeouts, the heaviest replica of the day always wins, so three replicas "
-        "share all elections. With random timeouts, every replica wins some.",
+        "With rank-based timeouts, the heaviest replica of the day always wins. We fitted the "
+        "volumes so that participants 1, 2 and 5 take turns at being the heaviest. With random "
+        "timeouts, every replica wins some.",
         ("participant", "elections won"),
         [str(int(name[1:])) for name in NAMES],
         [
-            Bars("weighted, rank timeout", [won[name] for name in NAMES], "a"),
-            Bars("weighted, paper", [PAPER_WON.get(name, 0) for name in NAMES], "d"),
+            Bars("weighted, fitted volumes", [won[name] for name in NAMES], "a"),
             Bars("plain, random timeout", [plain[name] for name in NAMES], "grid"),
         ],
     )
@@ -170,7 +169,8 @@ def saving_plot(savings: Mapping[str, Mapping[str, Mean]]) -> Plot:
     return draw_bars(
         "savings",
         "Time saved over 200 rounds, by quorum rule",
-        "Raw scores save about 9 % and 14 %. An unweighted commit quorum of 13 out of 30 saves "
+        "We fitted the narrow range of delays so that raw scores save about 9 %; with the wide "
+        "range they save 14 %. An unweighted commit quorum of 13 out of 30 saves "
         "nearly as much, and needs 18 votes for an election. Weights that are bounded to tolerate "
         "9 or 13 crashes save less. Error bars show the standard error over seeds.",
         ("", "% of plain Raft's time"),
@@ -197,7 +197,7 @@ def correlation_plot(points: Sequence[CorrelationPoint]) -> Plot:
         "Weights save time if heavy members are near, and cost time otherwise",
         "Heavy members are near on the left and far away on the right. A good trader need not "
         "have a fast link. The participation score follows the link delays, and that causes the "
-        "saving: it measures distance, not merit.",
+        "saving. With our fixed delays, it measures the distance to the leader.",
         ("rank correlation of score and delay", "% of time saved"),
         [
             Line("scores", xs, with_part, "a", marks=True),
@@ -231,14 +231,13 @@ def timeout_plot(points: Sequence[SweepPoint]) -> Plot:
     xs = [(point.one_way_ms[0] + point.one_way_ms[1]) / 2 for point in points]
     kinds = ((PAPER_RANK, "b"), (PAPER_RANDOM, "grid"), (HARDENED_RANK, "a"))
     failed = [x for x, point in zip(xs, points, strict=True) if not point.elected[PAPER_RANK]]
-    nobody = (
-        f" From {failed[0]:g} ms upwards, the paper's timeouts elect no leader." if failed else ""
-    )
+    nobody = f" From {failed[0]:g} ms upwards, no leader is elected." if failed else ""
     return draw_lines(
         "timeouts",
         f"How long {points[0].members} replicas take to elect a leader",
         "The paper's timeouts elect a leader if votes return within the shortest timeout, 105 "
-        "ms, which allows about 50 ms one way. On slower links every candidate times out before "
+        "ms, which allows about 50 ms one way. The paper does not say how long a candidate waits. "
+        "In our reading it uses the same timeout, so on slower links it gives up before "
         f"its votes arrive.{nobody} Rank timeouts scaled to the delay elect a leader on every "
         "network. They wait ten round trips before suspecting a leader, so they are slow on slow "
         "links.",

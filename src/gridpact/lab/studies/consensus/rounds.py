@@ -22,6 +22,7 @@ ROUNDS = 200
 EPOCH_ROUNDS = 30
 """Settlement rounds per epoch, equal to the interval between two score decays."""
 NEAR_US = (16_500, 43_500)
+"""Fitted, so that weights save about as much time as [XIONG23] reports in section 5.2.3."""
 WIDE_US = (10_000, 50_000)
 """Bounds of the uniform distributions of round-trip times; both have a mean of 30 ms."""
 FLEXIBLE_ACKNOWLEDGEMENTS = 13
@@ -81,7 +82,7 @@ def decide_round(
 
 
 def by_score(board: Mapping[str, ScoreParts], earned: dict[str, int], k: int) -> dict[str, int]:
-    """Return the paper's weights: the current scores, with a minimum of 1."""
+    """Return the current scores as weights, as in the paper. Ours: the minimum of 1."""
     return {name: max(1, score) for name, score in scores_of(dict(board), earned, _FACTORS).items()}
 
 

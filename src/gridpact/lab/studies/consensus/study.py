@@ -59,9 +59,10 @@ SEED = 0
 
 
 LEAD = (
-    "Claims of Xiong et al. (2023) about Raft with scores as voting weights, simulated from the "
-    "paper's formulas with 30 participants. Our copy of the paper lacks its tables and figures, "
-    "and gives no delays or volumes, so trends can match but individual numbers cannot."
+    "Claims of Xiong et al. (2023) about Raft with scores as voting weights, simulated from our "
+    "reading of its formulas with 30 participants. Our copy of the paper lacks its tables and "
+    "figures, and gives no delays or volumes, so only trends can be compared. We fitted the "
+    "volumes to the paper's election winners, and the narrow range of delays to its saving."
 )
 
 
@@ -157,5 +158,6 @@ def _attack_table(attacks: Mapping[str, AttackOutcome]) -> Table:
             (attack, result.outcome, "yes" if result.harm else "no")
             for attack, result in attacks.items()
         ],
-        "Raft trusts its members. These attacks by a single member were run with real replicas:",
+        "Raft trusts its members, and the paper excludes malicious ones (section 6). These attacks "
+        "are outside its assumptions, and were run with real replicas:",
     )

@@ -1,4 +1,4 @@
-"""Payoffs of cheating under the paper's rules and under ours."""
+"""Payoffs of cheating under our reading of the paper's rules and under our own rules."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Cheat:
     what: str
     unit: str
     paper: float
-    """Result under the paper's rules."""
+    """Result under our reading of the paper, in which a lost point costs one yuan."""
     ours: float
     """Result under our rules, with a pair's whole volume counting towards its score."""
     capped: float

@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Sequence
 from itertools import pairwise
 
+import msgspec
+
 from gridpact.core.model import LineKind
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
 from gridpact.lab.studies.consensus.claims import score_claims
@@ -15,26 +17,33 @@ from gridpact.lab.studies.contracts.season import ROUNDS, TARIFF, Season, simula
 from gridpact.lab.studies.contracts.unit_limits import SALES, count_errors, sign_sales
 from gridpact.lab.studies.page import Claim, Progress, Study, Table
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
-from gridpact.markets.bilateral.rules import PAPER_RULES
+from gridpact.markets.bilateral.rules import PAPER_PENALTIES, PAPER_RULES, FineMode
 
 SHOWN = (("p01", "a"), ("p11", "b"), ("p17", "c"), ("p27", "d"))
 """Participants of the paper's figure 7."""
 HEAD = ("participant", "kWh", "yuan/kWh", "damages", "fine", "share of fines", "credit")
 _SALES = (LineKind.SALE, LineKind.GRID_EXPORT)
-
+MULTIPLIED_RULES = msgspec.structs.replace(
+    PAPER_RULES,
+    penalties=msgspec.structs.replace(PAPER_PENALTIES, fine=FineMode.SCALED, fine_permille=100_000),
+)
+"""The other reading of (32) and (33), in which the lost credit points multiply the loss."""
 
 LEAD = (
     "A simulation of section 5.1 of Xiong et al. (2023): 15 generators and 15 consumers trade on "
     "200 days, and on every second day participants 17 and 29 default. We know the paper's "
-    "tables only from its text, which gives no volumes, so individual numbers cannot match."
+    "tables only from its text, which gives no volumes, so individual numbers cannot match. "
+    "Our copy has also lost the brackets of (32) and (33). Unless a result says otherwise, we read "
+    "them as a fine of one yuan per lost credit point; the points may multiply the loss instead."
 )
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Simulate the season under both sets of rules, and every cheating strategy."""
-    season = simulate_season(OUR_RULES)
+    """Simulate the season under our reading of the paper, and every cheating strategy."""
+    season = simulate_season(PAPER_RULES)
     progress(1, 3)
-    literal = simulate_season(PAPER_RULES)
+    multiplied = simulate_season(MULTIPLIED_RULES)
+    hardened = simulate_season(OUR_RULES)
     progress(2, 3)
     cheated = cheats()
     progress(3, 3)
@@ -43,9 +52,9 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     consumers = [_row(season, name) for name in CONSUMERS]
     rules = (
         "cheating",
-        "the paper's rules",
-        "ours",
-        f"ours, scored volume capped at {CAPPED_KWH} kWh per pair",
+        "our reading of the paper",
+        "our own rules",
+        f"our own rules, scored volume capped at {CAPPED_KWH} kWh per pair",
     )
     rows = [
         (
@@ -77,11 +86,11 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
             "prices": dict(zip(("highest_paid", "lowest_got"), _prices(season), strict=True)),
             "participants": [dict(zip(HEAD, row, strict=True)) for row in generators + consumers],
         },
-        _claims(season, literal) + score_claims(),
+        _claims(season, multiplied, hardened) + score_claims(),
     )
 
 
-def _claims(season: Season, literal: Season) -> list[Claim]:
+def _claims(season: Season, multiplied: Season, hardened: Season) -> list[Claim]:
     """Compare the paper's statements on penalties, prices and credit (5.1) with our results."""
     payers = [
         name
@@ -92,7 +101,7 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
         )
     ]
     paid, got = _prices(season)
-    fines = [_sum(variant, LineKind.FINE) for variant in (literal, season)]
+    fines = [-_sum(variant, LineKind.FINE) for variant in (season, multiplied, hardened)]
     last, in_order = season.credit[-1], is_rising(_fine_shares_nano(season))
     return [
         Claim(
@@ -105,7 +114,7 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
             "buyers pay less than 0.75, sellers get more than 0.40 yuan/kWh",
             "yes",
             f"at most {paid:.2f}, at least {got:.2f}",
-            "our copy lacks the paper's tables; our prices are random",
+            "no evidence, because we draw the prices from within these bounds",
         ),
         Claim(
             "members with more credit get a larger share of the fines",
@@ -136,8 +145,9 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
         Claim(
             f"total fines in {ROUNDS} days under the published formulas",
             "not in our copy",
-            f"{-fines[0]:.0f} yuan; {-fines[1]:.0f} under our rules",
-            "as published, a lost point costs one yuan regardless of the energy",
+            f"{fines[0]:.0f} yuan if a lost point costs one yuan, {fines[1]:.0f} if the lost "
+            f"points multiply the loss; {fines[2]:.0f} under our own rules",
+            "our copy has lost the brackets of (32) and (33), and allows both readings",
         ),
     ]
 

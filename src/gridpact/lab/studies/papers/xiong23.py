@@ -7,13 +7,12 @@ from itertools import pairwise
 from statistics import fmean
 
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, PERMILLE
-from gridpact.lab.studies.consensus.claims import credit_curves
+from gridpact.lab.studies.consensus.claims import FITTED_DELAYS, FITTED_VOLUMES, credit_curves
 from gridpact.lab.studies.consensus.elections import ELECTIONS
 from gridpact.lab.studies.consensus.figures import certificate_parts
 from gridpact.lab.studies.consensus.market import BUYERS, SALE_EVERY, SELLERS, simulate_season
 from gridpact.lab.studies.consensus.rounds import ROUNDS
 from gridpact.lab.studies.consensus.savings import EQUAL_US, SCENARIOS, scenarios
-from gridpact.lab.studies.consensus.savings import PAPER as BY_SCORE
 from gridpact.lab.studies.consensus.study import SEED
 from gridpact.lab.studies.contracts.season import TARIFF
 from gridpact.lab.studies.contracts.study import is_rising
@@ -28,14 +27,14 @@ from gridpact.lab.studies.papers.claims import (
     from_numbers,
     not_simulated,
     numbers,
-    share,
+    on_own_design,
+    on_stand_in,
     unknown,
 )
 from gridpact.ledger.settlement.score_parts import POINT_MICRO
 from gridpact.ledger.settlement.scores import PAPER_RULES, ScoreRules
 from gridpact.markets.bilateral.rules import price_band
 
-NEAR = "U(16.5, 43.5) ms"
 CHI_SQUARED_MAX = 58.3
 """Chi-squared critical value at p = 0.001 for 200 elections among 30 equal participants."""
 CENT = 0.01
@@ -46,6 +45,7 @@ DRIFT_MAX = 2
 SALES = range(2 * SALE_EVERY, ROUNDS, SALE_EVERY)
 """Rounds with a sale of certificates, from the second sale on."""
 LINKS = "depends on the link delays, which we drew because our copy gives none"
+OUR_INPUTS = "untested, because our inputs and our reading of the formulas decide the result"
 
 Totals = list[list[tuple[int, float, float, float]]]
 """For each leader, rows of (rounds, plain s, weighted s, saved)."""
@@ -76,8 +76,9 @@ def _chi_squared(won: Mapping[str, int]) -> float:
     return sum((count - mean) ** 2 / mean for count in won.values())
 
 
-def _list_winners(studies: Studies, *kinds: str) -> list[Mapping[str, int]]:
-    return [numbers(studies, "consensus", "numbers", f"winners_{kind}") for kind in kinds]
+def _get_winners(studies: Studies, kind: str) -> Mapping[str, int]:
+    won: Mapping[str, int] = numbers(studies, "consensus", "numbers", f"winners_{kind}")
+    return won
 
 
 def _is_even(won: Mapping[str, int]) -> bool:
@@ -122,12 +123,6 @@ def _rises_with_dips(credit: Sequence[float]) -> bool:
     dips = _find_dips(credit)
     at_decays = all(k % PAPER_RULES.decay_every == 0 for k in dips)
     return credit[-1] > 95 and bool(dips) and at_decays
-
-
-def _three_win(studies: Studies) -> bool:
-    won = numbers(studies, "consensus", "numbers", "winners_weighted")
-    first, *others = (won[name] for name in SCENARIOS)
-    return bool(first + sum(others) == sum(won.values()) and first > sum(others))
 
 
 def _credit(studies: Studies, name: str) -> list[float]:
@@ -249,8 +244,8 @@ CLAIMS = (
         "5.1",
         "buyers pay less than 0.75, sellers get more than 0.40 yuan/kWh",
         "yes",
-        by_construction(
-            "our rules reject other prices; no negotiation is simulated",
+        on_own_design(
+            "the paper reports negotiated prices; the rule that rejects all others is ours",
             from_numbers(
                 lambda _: "at most {:.6f}, at least {:.6f}".format(*_accepted_prices()),
                 lambda _: _accepted_prices()[0] < 0.75 and _accepted_prices()[1] > 0.40,
@@ -261,21 +256,27 @@ CLAIMS = (
         "5.2.1, table 3",
         "plain Raft elects each of 30 participants about equally often",
         "yes",
-        compare_with_control(
-            lambda studies: _list_winners(studies, "plain", "plain_hardened"),
-            lambda samples: all(map(_is_even, samples)),
-            lambda samples: "; ".join(map(_describe_wins, samples)),
-            Control("scores are the weights", lambda studies: _list_winners(studies, "weighted")),
-            chosen="holds in both profiles on the local network that we chose, but not on every "
-            f"slower one with unequal links; chi-squared may be up to {CHI_SQUARED_MAX}",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: _get_winners(studies, "plain"),
+                _is_even,
+                _describe_wins,
+                Control(
+                    "scores are the weights", lambda studies: _get_winners(studies, "weighted")
+                ),
+                chosen="holds on the local network that we chose, but not on every slower one "
+                f"with unequal links; chi-squared may be up to {CHI_SQUARED_MAX}",
+            ),
+            OUR_INPUTS,
         ),
     ),
     PaperClaim(
         "5.2.1, table 4",
         "wins of participants 1, 2 and 5 in 200 weighted elections",
         "146, 24, 30",
-        from_claim(
-            "consensus", "weighted Raft: elections won by participants 1 / 2 / 5", _three_win
+        on_own_design(
+            FITTED_VOLUMES,
+            from_claim("consensus", "weighted Raft: elections won by participants 1 / 2 / 5"),
         ),
     ),
     PaperClaim(
@@ -288,30 +289,36 @@ CLAIMS = (
         "5.2.2, figures 1 to 3",
         "rounds of weighted Raft get shorter",
         "yes, with three leaders",
-        compare_with_control(
-            _totals,
-            lambda totals: all(last < first for first, last in _weighted_ms(totals)),
-            lambda totals: "; ".join(
-                f"{first:.1f} to {last:.1f} ms" for first, last in _weighted_ms(totals)
+        on_stand_in(
+            compare_with_control(
+                _totals,
+                lambda totals: all(last < first for first, last in _weighted_ms(totals)),
+                lambda totals: "; ".join(
+                    f"{first:.1f} to {last:.1f} ms" for first, last in _weighted_ms(totals)
+                ),
+                EQUAL_LINKS,
+                chosen=f"means of the first and the last 50 rounds; {LINKS}",
             ),
-            EQUAL_LINKS,
-            chosen=f"means of the first and the last 50 rounds; {LINKS}",
+            OUR_INPUTS,
         ),
     ),
     PaperClaim(
         "5.2.3, figures 4 to 6",
         "the time that weighted Raft saves grows with the rounds",
         "yes, with three leaders",
-        compare_with_control(
-            _totals,
-            lambda totals: all(
-                earlier[3] < later[3] for rows in totals for earlier, later in pairwise(rows)
+        on_stand_in(
+            compare_with_control(
+                _totals,
+                lambda totals: all(
+                    earlier[3] < later[3] for rows in totals for earlier, later in pairwise(rows)
+                ),
+                lambda totals: "; ".join(
+                    f"{100 * rows[0][3]:.1f} to {100 * rows[-1][3]:.1f} %" for rows in totals
+                ),
+                EQUAL_LINKS,
+                chosen=f"after 50 and after 200 rounds; {LINKS}",
             ),
-            lambda totals: "; ".join(
-                f"{100 * rows[0][3]:.1f} to {100 * rows[-1][3]:.1f} %" for rows in totals
-            ),
-            EQUAL_LINKS,
-            chosen=f"after 50 and after 200 rounds; {LINKS}",
+            OUR_INPUTS,
         ),
     ),
     PaperClaim(
@@ -323,32 +330,35 @@ CLAIMS = (
             "a table of the same form, from random data",
         ),
     ),
-    share(
+    PaperClaim(
         "5.2.3",
         "time that weighted Raft saves in 200 rounds",
-        0.09,
-        lambda studies: numbers(studies, "consensus", "numbers", "savings", NEAR, BY_SCORE).mean,
-        shape=lambda ours: ours > 0,
-        chosen="depends on the link delays, which our copy does not give; we chose ours to come "
-        "close",
+        "about 9 %",
+        on_own_design(FITTED_DELAYS, from_claim("consensus", "total time saved after 200 rounds")),
     ),
     PaperClaim(
         "5.3.1, figure 7",
         "credit of participants 1, 11 and 27 grows more and more slowly and stays within a band",
         "yes",
-        from_claim(
-            "contracts", "credit of participants 1, 11 and 27 after 200 days", _grows_slower
+        on_stand_in(
+            from_claim(
+                "contracts", "credit of participants 1, 11 and 27 after 200 days", _grows_slower
+            ),
+            OUR_INPUTS,
         ),
     ),
     PaperClaim(
         "5.3.1, figure 7",
         "credit of participant 17, which defaults often, is low and fluctuates more",
         "yes",
-        from_claim(
-            "contracts",
-            "credit of participant 17 after 200 days",
-            _is_low_and_unsteady,
-            gap="depends on how often it defaults; we chose every second day",
+        on_stand_in(
+            from_claim(
+                "contracts",
+                "credit of participant 17 after 200 days",
+                _is_low_and_unsteady,
+                gap="depends on how often it defaults; we chose every second day",
+            ),
+            OUR_INPUTS,
         ),
     ),
     PaperClaim(
@@ -417,14 +427,18 @@ CLAIMS = (
         "5.3.3, figure 10",
         "total weights rise to a level and stay in a band",
         "yes",
-        from_numbers(
-            lambda studies: (
-                "the means of rounds 101 to 150 and 151 to 200 differ by at most "
-                f"{_drift(studies):.1f} points; {_count_rising(studies)} of 4 weights have risen"
+        on_stand_in(
+            from_numbers(
+                lambda studies: (
+                    "the means of rounds 101 to 150 and 151 to 200 differ by at most "
+                    f"{_drift(studies):.1f} points; "
+                    f"{_count_rising(studies)} of 4 weights have risen"
+                ),
+                lambda studies: _drift(studies) < DRIFT_MAX and _count_rising(studies) >= 3,
+                "follows from our volumes, which are drawn around constant means; our totals omit "
+                "participation, and the test exempts participant 17, which defaults every day here",
             ),
-            lambda studies: _drift(studies) < DRIFT_MAX and _count_rising(studies) >= 3,
-            "follows from our volumes, which are drawn around constant means; the test exempts "
-            "one weight, because participant 17 defaults on every second day",
+            OUR_INPUTS,
         ),
     ),
     PaperClaim(
@@ -448,11 +462,14 @@ XIONG23 = Paper(
     data={
         "volumes, prices, carbon positions": (
             "random with seed 0, because our copy lacks tables 1 and 2. The mean volumes of "
-            "participants 1, 2 and 5 are chosen so that 1 is the heaviest on most days, as in "
+            "participants 1, 2 and 5 are fitted so that 1 is the heaviest on most days, as in "
             "section 5.2.1"
         ),
         "tariff": "0.40, 0.75 and 0.04 yuan/kWh, section 5.1",
-        "link delays": "uniformly distributed; savings are means over 40 seeds",
+        "link delays": (
+            "uniformly distributed; round trips of 16.5 to 43.5 ms are fitted to the saving in "
+            "section 5.2.3"
+        ),
         "factors of the score": "section 5.2",
     },
     readings={
@@ -460,25 +477,31 @@ XIONG23 = Paper(
             "they bound a member's total sales in a slot, unless it sells nothing; reactive power "
             "follows from a registered power factor"
         ),
-        "The upper limit of credit is printed as zero, so nobody could gain any.": "100 points",
+        "The upper limit of credit is zero in our copy, yet credit grows in 5.3.1.": "100 points",
         "In our copy, the participation formula, (19), has lost its layout.": (
             "round k adds (k + 1) / k points"
         ),
-        "Weights change immediately after each trade, so two disjoint majorities can commit "
-        "different entries.": (
-            "weights change only between epochs, through a committed configuration change"
+        "Section 2.1 updates the weights after every trade and every consensus, but does not say "
+        "when each node switches.": (
+            "in the profile `paper`, when it applies the entry. Under this reading, two disjoint "
+            "majorities can commit different entries, so `hardened` uses joint consensus"
         ),
-        "The timeout of 100 + 5 n ms, (7), elects no leader if votes take longer than 105 ms to "
-        "return.": "the minimum timeout is ten round trips",
-        "If both parties default and have no credit, neither pays anything under (32).": (
-            "both losses plus 10 % are paid to the members that fulfilled their contracts"
+        "The timeout of 100 + 5 n ms, (7), starts an election, but the paper does not say how long "
+        "a candidate waits.": (
+            "for the same time, as in Raft. Under this reading, no leader is elected if votes take "
+            "too long to return, so `hardened` waits at least ten round trips"
         ),
-        "The paper attributes the time saved to reliable members.": (
-            "it comes from nearby members, which reply first and so earn the most points. An "
+        "In our copy, the penalties, (32) and (33), have lost their brackets.": (
+            "a lost credit point costs one yuan; the lost points may multiply the loss instead. "
+            "Under both readings, two parties without credit pay nothing if both default"
+        ),
+        "Section 5.2.2 attributes the time saved to the participation score.": (
+            "our study agrees. With fixed delays, the members near the leader earn that score. An "
             "unweighted commit quorum of 13 out of 30 saves about as much"
         ),
-        "Members are assumed to be honest.": (
-            "one Byzantine member can cause a fork; PBFT tolerates it"
+        "Section 6 leaves malicious members to later work.": (
+            "no verdict involves one. Outside that assumption, one Byzantine member can fork any "
+            "Raft; PBFT tolerates it"
         ),
     },
     shown=(
