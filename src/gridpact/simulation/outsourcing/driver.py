@@ -27,6 +27,7 @@ from gridpact.simulation.runner.registration import MemberRegistration, list_reg
 
 GRID_COMPANY = "grid-company"
 MARKET = "tracing"
+CURRENCY = "EUR"
 SLOT_S = 900
 START_S = 1_704_067_200
 """Arbitrary start of market time in a simulated job: midnight UTC on 2024-01-01."""
@@ -38,7 +39,7 @@ TARIFF = SlotTariff(1, 0, 0, "none", "2024-01-01")
 def genesis_of_trace(keys: SimulatedKeys, chain: str = "tracing", validators: int = 1) -> Genesis:
     """Return the genesis file of a chain for carbon tracing jobs and child chain anchors."""
     market = book_market(MARKET, SLOT_S)
-    return simulated_genesis(chain, "EUR", market, keys, validators)
+    return simulated_genesis(chain, CURRENCY, market, keys, validators)
 
 
 class ChainDriver:

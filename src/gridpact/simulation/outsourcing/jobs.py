@@ -111,9 +111,11 @@ class Hosts:
     """The engine and chain layout that host a job."""
 
     engine: str = EMBEDDED
-    """Engine of all chains; a networked engine runs four validators per chain."""
+    """Engine of the parent chain; a networked engine runs four validators per chain."""
     slaves: bool = False
     """Whether each substation packages on its own child chain, anchored on the ledger."""
+    child_engine: str | None = None
+    """Engine of the child chains; None means that of the parent chain."""
 
 
 ONE_CHAIN = Hosts()
@@ -188,21 +190,24 @@ def outsource_on_ledger(
     stations = [f"substation-{i + 1}" for i in range(substations)]
     parts = dict(zip(stations, split(network, substations), strict=True))
     problem_of(network.solve()[0])  # Reject an untraceable network before hiring providers.
-    keys, validators = SimulatedKeys(seed), 1 if hosts.engine == EMBEDDED else VALIDATORS
+    keys = SimulatedKeys(seed)
+    child_engine = hosts.child_engine or hosts.engine
 
     async def play() -> OutsourcedRun:
         async with AsyncExitStack() as stack:
 
-            async def begun(ledger: Path, chain: str) -> ChainDriver:
+            async def start_chain(ledger: Path, chain: str, engine_name: str) -> ChainDriver:
+                validators = 1 if engine_name == EMBEDDED else VALIDATORS
                 genesis = genesis_of_trace(keys, chain, validators)
-                engine = await stack.enter_async_context(run_engine(hosts.engine, ledger, genesis))
+                engine = await stack.enter_async_context(run_engine(engine_name, ledger, genesis))
                 return ChainDriver.on(engine, keys)
 
-            driver = await begun(folder / LEDGER, "tracing")
+            driver = await start_chain(folder / LEDGER, "tracing", hosts.engine)
             communities, ledgers = [], {}
             for name, part in parts.items() if hosts.slaves else ():
                 ledger = folder / CHAINS / name / LEDGER
-                communities.append(Community(name, part, await begun(ledger, name)))
+                child_driver = await start_chain(ledger, name, child_engine)
+                communities.append(Community(name, part, child_driver))
                 ledgers[name] = [running_ledger(ledger)]
             await driver.open(dict.fromkeys(stations, Role.SUBSTATION))
             anchorers = Anchorers(driver, ledgers)

@@ -15,7 +15,7 @@ from gridpact.core.units import NANO_PER_CURRENCY
 
 if TYPE_CHECKING:
     from gridpact.energy.carbon.io.flow_series import FlowSeries
-    from gridpact.simulation.outsourcing.jobs import OutsourcedRun
+    from gridpact.simulation.outsourcing.jobs import Hosts, OutsourcedRun
     from gridpact.simulation.outsourcing.packages import Part
 
 MODES = ("double", "residual")
@@ -62,6 +62,13 @@ def outsource(
     engine: Annotated[
         str, typer.Option(help=f"Consensus engine of each chain: {', '.join(ENGINES)}.")
     ] = ENGINES[0],
+    child_engine: Annotated[
+        str | None,
+        typer.Option(
+            help="Consensus engine of the child chains, if it differs from --engine. Needs "
+            "--chains."
+        ),
+    ] = None,
     fee: Annotated[
         int, typer.Option(help="Fee for a correct result, in whole currency units.")
     ] = 1,
@@ -92,7 +99,8 @@ def outsource(
     from gridpact.simulation.outsourcing.jobs import Hosts, JobTerms, outsource_on_ledger
 
     behaviours = [name.strip() for name in providers.split(",")]
-    _validate_options(behaviours, mode, substations, fee, centre_cost, timeout_s, engine)
+    hosts = Hosts(engine, slaves=chains, child_engine=child_engine)
+    _validate_options(behaviours, mode, substations, fee, centre_cost, timeout_s, hosts)
     target = _choose_folder(out)
     factors = dict(parse_factor(text) for text in factor or [])
     series = load_flow_series(file, ReadOptions(), Intensities(factors, None))
@@ -115,7 +123,7 @@ def outsource(
                 timeout_s,
             ),
             seed,
-            Hosts(engine, slaves=chains),
+            hosts,
         )
     result = {**_encode_job(file, behaviours, run), "left_out": list(series.left_out)}
     if as_json:
@@ -133,19 +141,24 @@ def _validate_options(
     fee: int,
     cost: int,
     timeout_s: float,
-    engine: str,
+    hosts: Hosts,
 ) -> None:
     """Validate the options and raise one InputError with all problems."""
     from gridpact.core.model.trace_jobs import PROVIDERS_MAX, SUBSTATIONS_MAX
     from gridpact.lab.faulty_providers import KINDS
 
     choices = [("--providers", behaviour, ("honest", *KINDS)) for behaviour in behaviours]
-    choices += [("--engine", engine, ENGINES), ("--mode", mode, MODES)]
+    choices += [("--engine", hosts.engine, ENGINES), ("--mode", mode, MODES)]
+    if hosts.child_engine is not None:
+        choices.append(("--child-engine", hosts.child_engine, ENGINES))
     problems = [
         Problem(option, f"{value!r} is not one of: {', '.join(known)}")
         for option, value, known in choices
         if value not in known
     ]
+    if hosts.child_engine is not None and not hosts.slaves:
+        message = f"there are no child chains to run on {hosts.child_engine!r}; add --chains"
+        problems.append(Problem("--child-engine", message))
     for option, number, low, high in (
         ("--providers", len(behaviours), 1, PROVIDERS_MAX),
         ("--substations", substations, 1, SUBSTATIONS_MAX),
@@ -237,14 +250,18 @@ def _encode_job(file: str, behaviours: list[str], outcome: OutsourcedRun) -> dic
 
 
 def _print_job(result: dict[str, object]) -> None:
+    from gridpact.simulation.outsourcing.driver import CURRENCY
+
     for name in ("steps", "runs", "payments", "accounts"):
         rows = result[name]
         if not isinstance(rows, list) or not rows:
             continue
         typer.echo(name)
         cells = ([_format_cell(key, value) for key, value in row.items()] for row in rows)
-        print_rows([list(rows[0]), *cells])
-    typer.echo(f"sum of all accounts {result['sum_of_accounts_nano']} nano")
+        head = [key.replace("_nano", f" ({CURRENCY})") for key in rows[0]]
+        print_rows([head, *cells])
+    total = _format_cell("sum_of_accounts_nano", result["sum_of_accounts_nano"])
+    typer.echo(f"sum of all accounts {total} {CURRENCY}")
     loads, losses = result["load_t_per_h"], result["loss_t_per_h"]
     typer.echo(f"carbon of loads {loads:.6f} t/h, of losses {losses:.6f} t/h")
     folder = result["folder"]
@@ -258,10 +275,14 @@ def _print_job(result: dict[str, object]) -> None:
 
 
 def _format_cell(name: str, value: object) -> str:
+    from gridpact.core.text.amounts import money_text
+
     if value is None:
         return "-"
     if isinstance(value, bool):
         return "yes" if value else "no"
     if name == "result":
         return str(value)[:12]
-    return f"{value:,}" if name.endswith("_nano") else str(value)
+    if name.endswith("_nano") and isinstance(value, int):
+        return money_text(value)
+    return str(value)

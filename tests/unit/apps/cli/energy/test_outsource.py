@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from tests.unit.apps.cli.small_run import call
 from tests.unit.energy.carbon.io.flow_lines import lines, snapshot
 from tests.unit.energy.carbon.io.test_solved_flow import FLOW, flow_with, write_flow
@@ -13,7 +14,9 @@ def test_a_job_and_its_audit(tmp_path: Path) -> None:
     out = tmp_path / "traced"
     done = call("outsource", write_flow(tmp_path, FLOW), "--out", out)
     assert done.code == 0, done.err
-    assert "sum of all accounts 0 nano" in done.out
+    assert "sum of all accounts 0.00 EUR" in done.out
+    assert ["grid", "cloud-1", "1.00"] in [line.split() for line in done.out.splitlines()]
+    assert "nano" not in done.out.replace(str(out), "")
     assert "done    nothing" in done.out
     audit = call("audit", out)
     assert audit.code == 0
@@ -51,6 +54,23 @@ def test_everything_that_is_wrong_is_said_at_once(tmp_path: Path) -> None:
     assert [line.split(":")[1] for line in done.err.splitlines()] == [
         *(" --providers", " --mode", " --fee", " --timeout")
     ]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        ("--child-engine", "pbft"),
+        ("--chains", "--child-engine", "paxos"),
+        ("--chains", "--child-engine", ""),
+    ],
+)
+def test_a_child_engine_must_exist_and_have_chains(
+    tmp_path: Path, options: tuple[str, ...]
+) -> None:
+    out = tmp_path / "traced"
+    done = call("outsource", write_flow(tmp_path, FLOW), *options, "--out", out)
+    assert (done.code, out.exists()) == (2, False)
+    assert [line.split(":")[1] for line in done.err.splitlines()] == [" --child-engine"]
 
 
 def test_more_substations_than_buses(tmp_path: Path) -> None:
