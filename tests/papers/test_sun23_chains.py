@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict, replace
+
 import pytest
 
 from gridpact.lab.studies.byzantine.messages import PROTOCOLS
@@ -18,6 +20,9 @@ from gridpact.lab.studies.chains.study import (
 from gridpact.lab.studies.chains.study import (
     PROTOCOLS as COMPARED,
 )
+from gridpact.lab.studies.page import Study
+from gridpact.lab.studies.papers.claims import Finding, Verdict
+from gridpact.lab.studies.papers.sun23 import CLAIMS
 from gridpact.lab.studies.protocols.steady_state import measure
 
 READINGS = 12
@@ -27,7 +32,7 @@ _, pbft_messages = PROTOCOLS["PBFT"]
 def test_traffic_of_a_community_is_independent_of_the_number_of_communities(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Source: [SUN23], 3.1: "the computing pressure of some nodes" without slave chains."""
+    """A property of our set-up, which [SUN23] does not claim."""
     monkeypatch.setattr(chains, "OWN_RUNS", 1)
     few, many = simulate_slot(1), simulate_slot(5)
     assert few.own.messages == many.own.messages == pbft_messages(4)
@@ -44,13 +49,35 @@ def test_traffic_of_a_community_is_independent_of_the_number_of_communities(
     ]
     costs = [measure(protocol, GROUP, SEED) for protocol in COMPARED]
     study = study_of([few, many], collected, costs)
-    assert len(study.claims) == 6
+    assert len(study.claims) == 7
     assert all(len(row) == len(table.head) for table in study.tables for row in table.rows)
     assert "Orders per second" in study.html
 
 
+def evaluate(claim: str, study: Study) -> Finding:
+    """Return the finding on the one claim whose name contains the given text."""
+    (stated,) = (stated for stated in CLAIMS if claim in stated.claim)
+    return stated.answer({"chains": study})
+
+
+def test_child_chains_relieve_validators_of_many_communities(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Source: [SUN23], 3.1. Sizes and workload are ours, so a failure would refute nothing."""
+    monkeypatch.setattr(chains, "OWN_RUNS", 1)
+    few, many = simulate_slot(1), simulate_slot(8)
+    study = Study("chains", "", "", [], {"rounds": [asdict(few), asdict(many)]})
+    relief = evaluate("reduce the pressure", study)
+    assert relief.verdict is Verdict.SHAPE
+    assert relief.control_result.endswith("(fails the test)")
+    assert evaluate("stays constant", study).verdict is Verdict.UNKNOWN
+    overloaded = replace(many, master=many.one)
+    study = replace(study, numbers={"rounds": [asdict(few), asdict(overloaded)]})
+    assert evaluate("reduce the pressure", study).verdict is Verdict.UNKNOWN
+
+
 def test_nodes_in_reserve_spare_messages_and_blocks_come_within_a_second() -> None:
-    """Source: [SUN23], 3.2, which reports no measurement. Group and links are ours."""
+    """Properties of our versions of both protocols. [SUN23], 3.2, measures neither."""
     pbft, improved, _, agents = (measure(protocol, GROUP, SEED) for protocol in COMPARED)
     assert improved.messages < 0.7 * pbft.messages
     assert agents.everywhere_ms < 1000

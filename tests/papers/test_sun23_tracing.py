@@ -40,7 +40,7 @@ def bialek() -> SolvedFlow:
 
 
 def test_shares_of_four_buses() -> None:
-    """Shares of G1 at buses, loads and losses. Source: section 3.1, eq. (8)-(9)."""
+    """Shares of G1 at buses, loads and losses. Source: section 4.1.1, eq. (8)-(9)."""
     flow = bialek()
     share = shares_of(flow)
     assert share[:, 0] == pytest.approx([1.0, 0.341040, 0.891167, 0.601830], abs=HALF_DIGIT)
@@ -53,7 +53,7 @@ def test_shares_of_four_buses() -> None:
 
 
 def test_carbon_of_four_buses() -> None:
-    """With 0.9 and 0.4 t/MWh. Source: section 3.3, eq. (37)-(39)."""
+    """With 0.9 and 0.4 t/MWh. Source: section 4.2.4, eq. (37)-(39)."""
     result = trace(bialek(), np.array([0.9, 0.4]))
     rho = [0.9, 0.570520, 0.845583, 0.700915]
     assert result.bus_t_per_mwh[0] == pytest.approx(rho, abs=HALF_DIGIT)
@@ -77,7 +77,7 @@ def intensities(flow: SolvedFlow) -> np.ndarray:
 
 
 def test_coal_curves() -> None:
-    """Coal and carbon per energy. Source: section 3.2, eq. (20)-(21)."""
+    """Coal and carbon per energy. Source: section 4.2.1, eq. (20)-(21)."""
     p = wang().p_source_mw[0]
     coal = [float(curve.coal_t_per_mwh(p[i])) for i, curve in enumerate(CURVES)]
     assert coal == pytest.approx([0.293370, 0.289088], abs=HALF_DIGIT)
@@ -85,7 +85,7 @@ def test_coal_curves() -> None:
 
 
 def test_shares_of_four_nodes() -> None:
-    """Source: section 3.1, eq. (8)-(9)."""
+    """Source: section 4.1.1, eq. (8)-(9)."""
     flow = wang()
     share = shares_of(flow)
     assert share[1:, 0] == pytest.approx([0.141771, 0.602207, 0.898315], abs=HALF_DIGIT)
@@ -95,7 +95,7 @@ def test_shares_of_four_nodes() -> None:
 
 
 def test_carbon_of_four_nodes() -> None:
-    """Carbon of loads, branches and losses. Source: section 3.3, eq. (37)-(39).
+    """Carbon of loads, branches and losses. Source: section 4.2.4, eq. (37)-(39).
 
     The flows are given to 1e-6 MW, so sums of many carry a few units of the sixth decimal.
     """

@@ -125,7 +125,7 @@ def solve_dense(flow: SolvedFlow, snapshot: int = 0) -> tuple[np.ndarray, np.nda
         power through each of the (buses + branches) nodes; shape (nodes, sources), MW of each
         source through each. Rows of nodes where nothing flows are 0.
 
-    Source: [SUN23], section 3.1, as [WANG22] has it: A_u = I - F diag(1 / P).
+    Source: [SUN23], section 4.1, as [WANG22] has it: A_u = I - F diag(1 / P).
     """
     network = flow.network
     buses = len(network.bus_ids)

@@ -1,6 +1,7 @@
 """Validator credit, supervisor rights, and the lottery that draws agents.
 
-Source: [SUN23], 3.2. Ours: all constants, and the bound on the hashes that a ticket may cost.
+Source: [SUN23], 3.2. Ours: all formulas and constants, as our copy lacks them, and the bound on the
+hashes that a ticket may cost.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ FIRST_CREDIT = UNIT // 2
 REWARD, PUNISHMENT = 20, 100
 """Credit gained for completing a turn, and lost for a failed turn, absence or equivocation."""
 ACCURACY, CREDIT, BLOCKS = 400, 300, 300
-"""Weights of accuracy, credit and completed turns in a validator's score, the paper's
+"""Our weights of accuracy, credit and completed turns in a validator's score, which the paper calls
 "comprehensive evaluation" CA."""
 TRIES = 32
 """Maximum number of hashes per ticket, so that faster hardware gives no advantage."""
@@ -59,10 +60,11 @@ def update_merits(
 
 
 def rights(merits: Mapping[str, Merit], accuracy: Accuracy = ()) -> dict[str, int]:
-    """Return each validator's ranking score, the paper's supervisor right W = CA (1 + D).
+    """Return each validator's ranking score, the supervisor right W = CA (1 + D).
 
-    Ours: an unknown accuracy counts as 1. Credit counts only up to the accuracy; otherwise a member
-    with only wrong results would outrank every reserve validator after nine turns.
+    Ours: the formula, as our copy says only that a higher evaluation gives a higher right. An
+    unknown accuracy counts as 1. Credit counts only up to the accuracy; otherwise a member with
+    only wrong results would outrank every reserve validator after nine turns.
     """
     max_turns = max((merit.turns for merit in merits.values()), default=0)
     known, right = dict(accuracy), {}
@@ -90,7 +92,7 @@ def draw(seed: bytes, name: str, merits: Mapping[str, Merit]) -> int | None:
 def wins(seed: bytes, name: str, nonce: int, merits: Mapping[str, Merit]) -> bool:
     """Return whether a nonce wins the lottery and makes the validator an agent.
 
-    Source: agents follow "the reliability of the nodes and the number of blocks".
+    Source: [SUN23], 3.2, where agents depend on reliability and produced blocks. Ours: the odds.
     """
     if name not in merits or nonce >= TRIES:
         return False

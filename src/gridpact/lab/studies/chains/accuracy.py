@@ -1,7 +1,7 @@
 """EA-DPoS elections after a long-serving committee member starts to report wrong carbon results.
 
-Source: [SUN23], 3.2, which simulates no election. The replicas run the production code, and the
-study supplies their carbon results.
+Source: [SUN23], 3.2, which simulates no election. Ours: the formulas, and that the ranking decides
+seats. The replicas run the production code, and the study supplies their carbon results.
 """
 
 from __future__ import annotations

@@ -57,6 +57,7 @@ GROUP = 6
 nodes.
 """
 PROTOCOLS = ("pbft", "improved-pbft", "dpos", "ea-dpos")
+NOT_CLAIMED = "not claimed; this question is ours"
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,23 +103,24 @@ class Round:
 
 
 def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
-    """Check the paper's reasons for PBFT on child chains and DPoS on the parent chain."""
+    """Report the costs of our versions of both protocols, which are no evidence on the paper's."""
     pbft, improved, dpos, agents = costs
     return [
         Claim(
             "slave chains: reserve nodes reduce the load of PBFT",
-            "yes",
+            NOT_CLAIMED,
             f"{improved.messages:.0f} instead of {pbft.messages:.0f} messages per block, with "
             f"{GROUP} validators",
-            "no saving with 4, 7 or 10 validators, which are all needed for the same fault "
-            "tolerance",
+            "the paper's reserve lets nodes change without a restart. Our committee saves nothing "
+            "with 4, 7 or 10 validators, which are all needed for the same fault tolerance",
         ),
         Claim(
             "parent chain: DPoS produces a block within a second",
-            "yes",
+            "about a second, for DPoS in general",
             f"all validators have a block after {dpos.everywhere_ms:.0f} ms with DPoS and "
             f"{agents.everywhere_ms:.0f} ms with EA-DPoS",
-            "we assume link delays of 10 ms; blocks of plain DPoS are not final by then",
+            "the rules of both protocols and the link delay of 10 ms are ours; blocks of our plain "
+            "DPoS are not final by then",
         ),
     ]
 
@@ -129,7 +131,7 @@ def _accuracy_claims(standings: Sequence[Standing]) -> list[Claim]:
         return []
     wrong, correct = map(describe_standing, standings)
     ours = f"with wrong results {wrong}; with correct ones {correct}"
-    gap = "the definition of accuracy and its weight are ours"
+    gap = "the definition of accuracy, its weight and the loss of a seat are ours"
     return [Claim("parent chain: nodes are ranked by their carbon accuracy", "yes", ours, gap)]
 
 
@@ -146,29 +148,40 @@ def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> l
             "shape only: every community adds orders and a validator; the paper gives no numbers",
         ),
         Claim(
+            "slave chains reduce the pressure on consensus nodes",
+            "yes",
+            f"with {last.communities} communities, {last.own.work_ms + last.master.work_ms:,.0f} "
+            f"ms per slot for a validator that serves both levels, and {last.one.work_ms:,.0f} ms "
+            "on a shared chain",
+            "shape only: the chains' sizes and workload are ours; with one community, the parent "
+            "chain only adds work",
+        ),
+        Claim(
             "on separate chains, a node's load stays constant",
-            "efficiency improves",
+            NOT_CLAIMED,
             f"{last.own.work_ms:,.0f} ms per slot with {last.communities} communities, "
             f"{first.own.work_ms:,.0f} ms with one",
-            "shape only: each chain has four validators, and nobody trades between chains",
+            "follows from our set-up: each chain has four validators, and nobody trades between "
+            "chains",
         ),
         Claim(
             "altering a block requires altering all blocks anchored with it",
-            "almost all data of the network",
+            "almost all data of the network, if all of it stores the parent chain's blocks",
             f"{QUORUM} of {OWN_VALIDATORS} validators can rewrite an unanchored ledger; with "
             f"anchors, {QUORUM} of the {OWN_VALIDATORS} parent validators must also rewrite all "
             "later parent blocks",
-            "the ledgers of other communities need not be altered",
+            "an argument about our layout, in which only the parent's validators store its blocks",
         ),
         Claim(
             "UDP suits the collection of parameters better than TCP",
             "no connection set-up, and a header of 8 bytes instead of 20",
             f"a reading takes {udp.median_ms:.0f} ms and {udp.sent_bytes:,.0f} bytes over UDP, "
             f"and {tls.median_ms:.0f} ms and {tls.sent_bytes:,.0f} bytes over TLS",
-            f"the paper ignores packet loss: at a loss rate of {percent(lossy.loss)}, "
+            f"TLS and packet loss are our additions: at a loss rate of {percent(lossy.loss)}, "
             f"{lossy.missing} of {READINGS} readings never arrive. With retransmission all "
             f"arrive, within {answered.longest_ms:,.0f} ms over UDP and "
-            f"{lossy_tls.longest_ms:,.0f} ms over TLS. Datagrams are signed but not encrypted",
+            f"{lossy_tls.longest_ms:,.0f} ms over TLS. Our datagrams are signed but not "
+            "encrypted",
         ),
     ]
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable, Iterable
+from typing import Any, NamedTuple
 
-from gridpact.core.units import MS_PER_S
 from gridpact.lab.studies.chains.accuracy import describe_standing
-from gridpact.lab.studies.chains.study import OWN_VALIDATORS
+from gridpact.lab.studies.chains.study import NOT_CLAIMED, OWN_VALIDATORS
 from gridpact.lab.studies.papers.claims import (
     Control,
     Paper,
@@ -18,9 +18,10 @@ from gridpact.lab.studies.papers.claims import (
     from_numbers,
     not_simulated,
     numbers,
+    on_own_design,
+    on_stand_in,
     unknown,
 )
-from gridpact.lab.studies.protocols.steady_state import Cost
 from gridpact.lab.studies.tracing.attacks import COLLUSION, HONEST, NO_OFFSET
 
 DIFFERENCE_MAX = 1e-9
@@ -29,9 +30,19 @@ RESIDUAL_MAX = 1e-6
 """Largest fraction of the emitted carbon that may be missing; the case's flow is rounded."""
 GROWTH_MIN = 2
 """Factor from which a validator's work counts as growing with the number of communities."""
+OUR_MASKS = "untested, because the masks are our reconstruction"
+OUR_CHAINS = "untested, because the chains' sizes and workload are ours"
 
 Messages = dict[int, float]
 """Messages per validator and slot, by number of communities."""
+
+
+class _Load(NamedTuple):
+    """Messages per validator and slot, with separate chains and with a shared one."""
+
+    communities: int
+    separate: float
+    shared: float
 
 
 def _on_one_chain(studies: Studies) -> Messages:
@@ -47,6 +58,21 @@ def _on_slave_chains(studies: Studies) -> Messages:
         slot["communities"]: (slot["own"]["messages"] + slot["master"]["messages"]) / OWN_VALIDATORS
         for slot in numbers(studies, "chains", "rounds")
     }
+
+
+def _compare_layouts(studies: Studies, choose: Callable[[Iterable[int]], int]) -> _Load:
+    """Return the load in both layouts, for one of the simulated numbers of communities."""
+    shared = _on_one_chain(studies)
+    communities = choose(shared)
+    return _Load(communities, _on_slave_chains(studies)[communities], shared[communities])
+
+
+def _describe_load(load: _Load) -> str:
+    noun = "community" if load.communities == 1 else "communities"
+    return (
+        f"with {load.communities} {noun}, {load.separate:,.0f} messages per validator that serves "
+        f"both levels, and {load.shared:,.0f} on a shared chain"
+    )
 
 
 def _grows(messages: Messages) -> bool:
@@ -75,11 +101,6 @@ def _list_judgements(studies: Studies, excluded: tuple[str, ...]) -> list[bool]:
         for kind in attack_checks
         if kind not in excluded
     ]
-
-
-def _cost(studies: Studies, protocol: str) -> Cost:
-    costs: list[Cost] = numbers(studies, "chains", "protocols")
-    return next(cost for cost in costs if cost.protocol == protocol)
 
 
 def _udp(studies: Studies) -> tuple[Any, Any, Any]:
@@ -132,119 +153,166 @@ CLAIMS = (
         "4.3",
         "comparing the answers of two providers ensures correct results",
         "yes",
-        compare_with_control(
-            lambda studies: _list_judgements(studies, excluded=(NO_OFFSET, COLLUSION)),
-            all,
-            lambda right: f"{sum(right)} of {len(right)} kinds of answers are judged correctly",
-            Control(
-                "masks lack the random vector",
-                lambda studies: _list_judgements(studies, excluded=(COLLUSION,)),
+        on_stand_in(
+            compare_with_control(
+                lambda studies: _list_judgements(studies, excluded=(NO_OFFSET, COLLUSION)),
+                all,
+                lambda right: f"{sum(right)} of {len(right)} kinds of answers are judged correctly",
+                Control(
+                    "masks lack the random vector",
+                    lambda studies: _list_judgements(studies, excluded=(COLLUSION,)),
+                ),
+                chosen="we chose the wrong answers, and read the random vector as an offset of "
+                "full rank. If it has rank one and the matrix is sparse, two cheating providers "
+                "can agree. So can providers that know the masks, which the paper keeps secret",
             ),
-            chosen="we chose the wrong answers; providers that know the masks and collude are not "
-            "detected",
+            OUR_MASKS,
         ),
     ),
     PaperClaim(
         "4.1.2",
         "masks hide the data from the provider",
         "yes",
-        compare_with_control(
-            lambda studies: numbers(studies, "tracing", "degrees_shown", "dense"),
-            lambda is_shown: not is_shown,
-            lambda is_shown: f"the numbers of neighbours are {'shown' if is_shown else 'hidden'}",
-            Control(
-                "the matrix of the mask is diagonal",
-                lambda studies: numbers(studies, "tracing", "degrees_shown", "diagonal"),
+        on_stand_in(
+            compare_with_control(
+                lambda studies: numbers(studies, "tracing", "degrees_shown", "dense"),
+                lambda is_shown: not is_shown,
+                lambda is_shown: (
+                    f"the numbers of neighbours are {'shown' if is_shown else 'hidden'}"
+                ),
+                Control(
+                    "the matrix of the mask is diagonal",
+                    lambda studies: numbers(studies, "tracing", "degrees_shown", "diagonal"),
+                ),
+                chosen="we read the paper's random matrix as dense, and test only this leak; no "
+                "real-valued mask is as strong as encryption",
             ),
-            chosen="we test only this leak; no real-valued mask is as strong as encryption",
+            OUR_MASKS,
+        ),
+    ),
+    PaperClaim(
+        "4",
+        "outsourcing relieves nodes with little computing power",
+        "yes",
+        unknown(
+            "our copy lacks the calculation that is outsourced. Our masks cost more than our own "
+            "tracing, but on a large grid far less than inverting the paper's matrix",
+            "the benchmark `outsourcing`",
         ),
     ),
     PaperClaim(
         "3.1",
         "on a shared chain, a node's load grows with the number of nodes",
+        "yes, for PBFT (3.2)",
+        on_stand_in(
+            compare_with_control(
+                _on_one_chain,
+                _grows,
+                _describe_messages,
+                Control("each community has its own chain", _on_slave_chains),
+                chosen="follows from our set-up: PBFT with one validator per community; the paper "
+                "gives no numbers",
+            ),
+            OUR_CHAINS,
+        ),
+    ),
+    PaperClaim(
+        "3.1",
+        "slave chains reduce the pressure on consensus nodes",
         "yes",
-        compare_with_control(
-            _on_one_chain,
-            _grows,
-            _describe_messages,
-            Control("each community has its own chain", _on_slave_chains),
-            chosen="follows from our set-up: PBFT with one validator per community; the paper "
-            "gives no numbers",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: _compare_layouts(studies, max),
+                lambda load: load.separate < load.shared,
+                _describe_load,
+                Control(
+                    "there is only one community, so no work can be divided",
+                    lambda studies: _compare_layouts(studies, min),
+                ),
+                chosen="follows from our set-up: standard PBFT, four validators per slave or "
+                "parent chain, one per community on the shared chain, and no trade between chains",
+            ),
+            OUR_CHAINS,
         ),
     ),
     PaperClaim(
         "3.1",
         "on slave chains, a node's load stays constant",
-        "yes",
-        compare_with_control(
-            _on_slave_chains,
-            lambda messages: not _grows(messages),
-            _describe_messages,
-            Control("all communities share one chain", _on_one_chain),
-            chosen="follows from our set-up: four validators per chain, and no trade between "
-            "chains",
+        NOT_CLAIMED,
+        on_own_design(
+            "the paper claims only less pressure; the constant load follows from our set-up of "
+            "four validators per chain, and no trade between chains",
+            compare_with_control(
+                _on_slave_chains,
+                lambda messages: not _grows(messages),
+                _describe_messages,
+                Control("all communities share one chain", _on_one_chain),
+            ),
         ),
     ),
     PaperClaim(
         "3.1",
         "altering a block requires altering almost all data of the network",
-        "yes",
+        "yes, if the whole network stores the parent chain's blocks",
         not_simulated("it is an argument about anchors, and no study measures it"),
     ),
     PaperClaim(
         "3.1",
         "UDP suits data collection better than TCP, with a header of 8 bytes instead of 20",
         "yes",
-        from_numbers(
-            lambda studies: "{:.0f} instead of {:.0f} ms per reading".format(
-                *(result.median_ms for result in _udp(studies)[:2])
+        on_stand_in(
+            from_numbers(
+                lambda studies: "{:.0f} instead of {:.0f} ms per reading".format(
+                    *(result.median_ms for result in _udp(studies)[:2])
+                ),
+                lambda studies: _udp(studies)[0].median_ms < _udp(studies)[1].median_ms,
+                "we add a TLS handshake to TCP; our datagrams are not encrypted, and can be lost",
             ),
-            lambda studies: _udp(studies)[0].median_ms < _udp(studies)[1].median_ms,
-            "our TCP times include a TLS handshake; UDP loses readings and does not encrypt them",
+            "untested, because the links and the use of TLS are ours",
         ),
     ),
     PaperClaim(
         "3.2",
         "slave chains: reserve nodes reduce the load of PBFT",
-        "yes",
-        from_claim(
-            "chains",
-            "slave chains: reserve nodes reduce the load of PBFT",
-            lambda studies: (
-                _cost(studies, "improved-pbft").messages < _cost(studies, "pbft").messages
-            ),
+        NOT_CLAIMED,
+        on_own_design(
+            "the paper's reserve lets nodes change without a restart; the committee's size, and "
+            "thus the saving, is ours",
+            from_claim("chains", "slave chains: reserve nodes reduce the load of PBFT"),
         ),
     ),
     PaperClaim(
         "3.2",
         "parent chain: a block is produced within a second",
-        "yes",
-        from_claim(
-            "chains",
-            "parent chain: DPoS produces a block within a second",
-            lambda studies: _cost(studies, "ea-dpos").everywhere_ms < MS_PER_S,
+        "about a second, for DPoS in general",
+        on_own_design(
+            "our copy only outlines EA-DPoS, so its rules are ours, as is the link delay of 10 ms",
+            from_claim("chains", "parent chain: DPoS produces a block within a second"),
         ),
     ),
     PaperClaim(
         "3.2",
         "parent chain: a node with inaccurate carbon results is ranked lower",
-        "yes",
-        compare_with_control(
-            lambda studies: numbers(studies, "chains", "standings")[0],
-            lambda standing: not standing.is_elected,
-            describe_standing,
-            Control(
-                "its results are as accurate as the others'",
-                lambda studies: numbers(studies, "chains", "standings")[1],
+        "yes, in the choice of supervisors",
+        on_own_design(
+            "our copy lacks formula (1) and the definition of accuracy, so both are ours, as is "
+            "the loss of a seat",
+            compare_with_control(
+                lambda studies: numbers(studies, "chains", "standings")[0],
+                lambda standing: not standing.is_elected,
+                describe_standing,
+                Control(
+                    "its results are as accurate as the others'",
+                    lambda studies: numbers(studies, "chains", "standings")[1],
+                ),
             ),
-            chosen="our copy lacks the definition of accuracy and its weight, so both are ours",
         ),
     ),
     PaperClaim(
         "3.2",
         "re-electing the agents prevents a concentration of power",
-        "yes",
-        unknown("the paper simulates no election"),
+        "to some extent",
+        unknown("the paper simulates no election, and our lottery stands in for its mining"),
     ),
 )
 
@@ -268,22 +336,27 @@ SUN23 = Paper(
     },
     readings={
         "Our copy describes a mask as a matrix and a random vector, but lacks the formulas.": (
-            "we use three kinds of matrices, and an offset for each source. Without the offset, "
-            "two lazy providers can return the same wrong answer without colluding"
+            "we use three kinds of matrices, and an offset for each source. The paper's vector is "
+            "needed: without it, two lazy providers can return the same wrong answer"
         ),
         "An answer is accepted if two providers agree on it.": (
             "we also check an answer against the equations, which needs only one provider"
         ),
         "Outsourcing is meant to relieve nodes with little computing power.": (
-            "it does not: masking and checking take longer than the tracing itself"
+            "we trace by a sweep through the buses, which takes less time than masking and "
+            "checking. That says nothing about the paper's calculation"
         ),
         "Our copy outlines both consensus protocols, but lacks the formulas of section 3.2.": (
             "each protocol's PROTOCOL.md specifies our version"
         ),
     },
     shown=(
-        ("Table 1, units", "tracing", "Real and virtual data of the units"),
-        ("Table 1, loads and losses", "tracing", "Carbon allocated to loads and losses"),
+        ("In place of table 1, units", "tracing", "Real and virtual data of the units"),
+        (
+            "In place of table 1, loads and losses",
+            "tracing",
+            "Carbon allocated to loads and losses",
+        ),
         ("Section 4.3", "tracing", "Wrong answers of two providers"),
         ("Section 3.1", "chains", "orders"),
     ),

@@ -45,7 +45,7 @@ LEAD = (
     "A simulation of section 4.3 of Sun et al. (2023): a provider traces carbon in a four-bus "
     "system from masked data, and a second provider checks it. The paper's numbers are in a "
     "table that our copy lacks, so the data here are from the paper's own source, "
-    "Wang et al. (2022)."
+    "Wang et al. (2022). The masks are our reconstruction, and we chose the wrong answers."
 )
 
 
@@ -183,22 +183,23 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
                 "yes",
                 f"{attack_count - len(missed)} of {attack_count} kinds of wrong answers "
                 "are detected",
-                "; ".join(f"missed: {attack}" for attack in missed),
+                "; ".join(f"missed: {attack}" for attack in missed)
+                + ". The paper's masks have a random vector, and providers do not know them",
             ),
             Claim(
                 "masks hide the grid's data from the provider",
                 "yes",
                 f"{len(MASKS) - len(revealing)} of {len(MASKS)} kinds of masks hide how many "
                 "neighbours each node has",
-                f"the {', '.join(revealing)} mask reveals this; no real-valued mask is as strong "
-                "as encryption",
+                f"our {', '.join(revealing)} mask reveals this, whereas the paper asks for a "
+                "random non-singular matrix; no real-valued mask is as strong as encryption",
             ),
         ],
     )
 
 
 def _unit_table(results: TracingResults) -> Table:
-    """Tabulate each unit's true and masked coal and carbon intensity (the paper's table 1)."""
+    """Tabulate each unit's true and masked coal and carbon intensity, in place of table 1."""
     rows = []
     for number, name in enumerate(results.real.flow.network.source_ids):
         for quantity, real, virtual in (
