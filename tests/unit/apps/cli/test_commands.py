@@ -38,11 +38,11 @@ def test_help_shows_an_example(command: tuple[str, ...]) -> None:
     assert f"gridpact {' '.join(command)}" in done.out
 
 
-def test_help_begins_with_what_an_operator_needs() -> None:
+def test_help_lists_study_community_and_hosting_in_this_order() -> None:
     shown = call("--help").out
     places = [shown.index(f"─ {heading} ─") for heading in ROOT.panels]
     assert places == sorted(places)
-    assert shown.index("│ community ") < shown.index("│ run ") < shown.index("│ node ")
+    assert shown.index("│ run ") < shown.index("│ community ") < shown.index("│ node ")
 
 
 @pytest.mark.parametrize("command", [(), ("fuzz",), ("compare", "markets"), ("signer",)])
