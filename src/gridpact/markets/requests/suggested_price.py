@@ -44,8 +44,9 @@ def suggested_price(rules: RequestRules, recent: RecentTrades, band: range) -> i
     >>> suggested_price(scarce, recent, band)
     155000
 
-    Source: [CESDT23], (5) and (6). Ours: our copy's sums add energies to prices, so scarcity is a
-    ratio here; the price stays in the band; all gates have equal weight.
+    Source: [CESDT23], (5) and (6), which each weight an energy and the mean price; our copy gives
+    no weights. Ours: one price serves both sides; the energy term is the ratio above, and is off by
+    default; the price stays in the band; all gates have equal weight.
     """
     lowest, highest = band[0], band[-1]
     prices = recent.prices_micro_per_kwh

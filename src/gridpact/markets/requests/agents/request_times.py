@@ -11,7 +11,8 @@ class RequestSchedule:
     An interval that goes beyond its slot delays the member's first request in the next one, which
     then covers that slot from its start.
 
-    Source: [CESDT23], (14), with intervals of 5 to 60 minutes: 12 gates in a slot of an hour.
+    Source: [CESDT23], (14). Ours: the uniform distribution of the intervals, which last 5 to 60
+    minutes with 12 gates in a slot of an hour.
     """
 
     def __init__(self, seed: int, participant_id: str, gates: int) -> None:
