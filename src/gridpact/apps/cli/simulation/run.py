@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 import time
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -16,7 +17,13 @@ from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.registry import MARKETS
+from gridpact.core.units import SECONDS_PER_DAY
 
+if TYPE_CHECKING:
+    from gridpact.core.model import Scenario
+
+LONG_RUN = 40_000
+"""Members times slots from which a run on a ledger takes about a minute."""
 VALIDATORS_MAX = 16
 """Maximum number of validator processes on one machine."""
 
@@ -85,6 +92,9 @@ def run(
         problems=_check_engine(engine, validators),
     )
     target = _choose_folder(out, chosen.name, replace)
+    # Whoever chooses a network engine wants to see its consensus.
+    if scenario is not None and engine not in NETWORK_ENGINES and not as_json:
+        _suggest_sweep(scenario, chosen, {"days": days, "market": market})
     with (
         trading_display(chosen, quiet=as_json) as progress,
         announce_compilation(quiet=as_json),
@@ -102,6 +112,24 @@ def run(
 
     with keep_ledgers_open():
         Console().print(RunTable(result, target / "report.html", program()), crop=False)
+
+
+def _suggest_sweep(path: Path, chosen: Scenario, overrides: dict[str, int | str | None]) -> None:
+    """Before a long run, print the sweep that computes its gains without a ledger, if one does."""
+    slots = chosen.days * SECONDS_PER_DAY // chosen.slot_length_s
+    if len(chosen.members) * slots < LONG_RUN:
+        return
+    from gridpact.simulation.study import list_uncovered
+
+    if not list_uncovered(chosen):
+        fields = {key: value for key, value in overrides.items() if value is not None}
+        varied = (f"{key}={value}" for key, value in {"seed": chosen.seed, **fields}.items())
+        words = ["sweep", str(path), *(word for item in varied for word in ("--vary", item))]
+        typer.echo(
+            "If you need only the members' costs and gains, and no ledger, this is much faster:\n"
+            f"  {program()} {shlex.join(words)}",
+            err=True,
+        )
 
 
 def _check_engine(engine: str, validators: int | None) -> list[Problem]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from pathlib import Path
 
 import polars as pl
@@ -209,3 +210,25 @@ def test_the_summary_table_names_the_next_commands(finished_run: Run, tmp_path: 
         "report.html",
     ):
         assert word in done.out
+
+
+def test_a_long_run_names_the_sweep_with_the_same_gain(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("gridpact.apps.cli.simulation.run.LONG_RUN", 4 * 24)
+    path = write_scenario(tmp_path)
+    options = ("--engine", "memory", "--seed", 3, "--market", "uniform", "--days", 1)
+    done = call("run", path, *options, "--out", "run", cwd=tmp_path)
+    words = shlex.split(done.err.splitlines()[-1])
+    assert call(*words[words.index("sweep") :], "--jobs", 1, cwd=tmp_path).code == 0
+    summary = json.loads((tmp_path / "run" / "run.json").read_bytes())
+    (row,) = pl.read_parquet(tmp_path / "out" / "sweep" / "runs.parquet").to_dicts()
+    assert row["traded_wh"] == summary["traded_wh"] > 0
+    assert row["seller_gain_pct"] == pytest.approx(summary["seller_gain_pct"])
+
+
+@pytest.mark.parametrize(("least", "market"), [(4 * 24 + 1, "auction"), (1, "sharing")])
+def test_no_sweep_is_named_if_it_saves_little(tmp_path: Path, monkeypatch, least, market) -> None:
+    monkeypatch.setattr("gridpact.apps.cli.simulation.run.LONG_RUN", least)
+    options = ("--engine", "memory", "--market", market)
+    done = call("run", write_scenario(tmp_path), *options, "--out", "run", cwd=tmp_path)
+    assert done.code == 0
+    assert "--vary" not in done.err
