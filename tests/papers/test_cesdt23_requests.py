@@ -23,6 +23,8 @@ from gridpact.lab.studies.community.price import (
     requests_by_minute,
     staggered_requests_by_minute,
 )
+from gridpact.lab.studies.papers.cesdt23 import CESDT23
+from gridpact.lab.studies.papers.claims import Verdict
 from gridpact.node.engine.identity import MEMORY
 from gridpact.simulation.reports.totals import accounts_of
 from gridpact.simulation.runner import run_scenario
@@ -43,16 +45,14 @@ def days() -> dict[tuple[int, bool], Day]:
 
 
 def test_consumers_pay_less_where_more_generate(days: dict[tuple[int, bool], Day]) -> None:
-    """The paper has 68.3 and 44.7 %; ten homes are within 20 points. Source: 4.2, figure 10."""
+    """Our loads are fitted, so only the trend is tested. Source: 4.2, figure 10."""
     few, many = (cost_share([days[generators, True]], CONSUMERS) for generators in (3, 7))
     assert many < few < 1
-    assert few == pytest.approx(0.683, abs=0.2)
-    assert many == pytest.approx(0.447, abs=0.2)
     assert cost_share([days[3, False]], CONSUMERS) == pytest.approx(1)
 
 
 def test_a_generator_earns_less_where_more_generate(days: dict[tuple[int, bool], Day]) -> None:
-    """The paper says that generators pay less, too. Here it is the other way round."""
+    """With our fitted loads, more generators share the same demand."""
     few, many = (
         cost_share([days[generators, False]], GENERATORS)
         - cost_share([days[generators, True]], GENERATORS)
@@ -62,7 +62,7 @@ def test_a_generator_earns_less_where_more_generate(days: dict[tuple[int, bool],
 
 
 def test_neighbours_take_load_off_the_grid_at_its_peak(days: dict[tuple[int, bool], Day]) -> None:
-    """Batteries offer unsold energy again, and so cover every hour. Source: 4.2, figure 9."""
+    """Batteries offer unsold energy again, and so cover the peak hours of our tariff."""
     alone, trading = (
         sum(per_home_kwh([days[7, with_market]], "grid_wh")[hour] for hour in PEAK_HOURS)
         for with_market in (False, True)
@@ -93,18 +93,18 @@ def test_random_intervals_spread_requests_less_than_staggering_does() -> None:
 @pytest.mark.parametrize(
     ("scarcity_percent", "spare", "scarce"), [(0, 0.080, 0.181), (25, 0.080, 0.264)]
 )
-def test_the_paper_s_price_falls_and_never_rises(
+def test_the_price_rises_in_a_shortage_only_with_the_scarcity_term(
     scarcity_percent: int, spare: float, scarce: float
 ) -> None:
     """Demand is half the supply, then twice the supply. The middle of the price band is 0.175.
 
-    Source: 3.3.1, (5) and (6). Ours: the term of scarcity as a ratio.
+    Source: 3.3.1, (5) and (6). Ours: the energy term as a ratio, and the default without it.
     """
     assert round(price_path(scarcity_percent, SUPPLY_WH // 2)[-1] / 1e6, 3) == spare
     assert round(price_path(scarcity_percent, 2 * SUPPLY_WH)[-1] / 1e6, 3) == scarce
 
 
-def test_the_study_reports_published_and_own_results(
+def test_the_study_gives_the_papers_amounts_but_no_distance_from_them(
     days: dict[tuple[int, bool], Day], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(study, "simulate_day", lambda _: days[3, True])
@@ -112,4 +112,19 @@ def test_the_study_reports_published_and_own_results(
     assert done.code == 0, done.err
     claims = {claim["name"]: claim for claim in done.json["claims"]}
     assert claims["consumers' cost if 30 % of homes generate"]["theirs"] == "68.3\u00a0%"
+    amounts = [claim for claim in claims.values() if claim["theirs"].endswith("%")]
+    assert len(amounts) == 6
+    assert not any(character.isdigit() for claim in amounts for character in claim["gap"])
     assert "Cost of consumers" in (tmp_path / "out" / "index.html").read_text("utf-8")
+
+
+@pytest.mark.parametrize("generators", [3, 7])
+def test_fitted_loads_decide_no_amount_and_refute_no_trend(
+    days: dict[tuple[int, bool], Day], generators: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Every simulated day is the same here, so each of the paper's trends fails its test."""
+    monkeypatch.setattr(study, "simulate_day", lambda _: days[generators, False])
+    claims = CESDT23.evaluate({"community": study.run_study(seeds=1)})
+    assert not {claim.verdict for claim in claims} & {Verdict.REPRODUCED, Verdict.NOT}
+    amounts = [claim for claim in claims if claim.theirs.endswith("%")]
+    assert [claim.verdict for claim in amounts] == [Verdict.UNKNOWN] * 6

@@ -28,7 +28,7 @@ class Day:
     cost: dict[str, float]
     """Net cost of each group, in dollars."""
     load_cost: dict[str, float]
-    """Cost of each group's loads if supplied by the grid alone: the paper's 100 % baseline."""
+    """Cost of each group's loads if supplied by the grid alone: our reading of the baseline."""
     need_wh: tuple[int, ...]
     """Hourly energy that the households imported from neighbours and from the grid."""
     grid_wh: tuple[int, ...]

@@ -24,18 +24,12 @@ from gridpact.lab.studies.community.price import (
 )
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 
-PAPER_CONSUMERS = {30: 0.683, 50: 0.602, 70: 0.447}
-"""Fraction of their cost that consumers still pay, by percentage of generating households.
-
-Source: section 4.2.
-"""
-PAPER_GENERATORS, PAPER_ALL = 0.196, 0.431
-"""Cost fractions of generators and of all households when half of them generate."""
 SHOWN = (10, 30, 50, 70, 90)
 """Percentages of generating households that the hourly plots show."""
 HALF = 50
 AXES = ("hour of the day", "kWh per hour")
 MINUTES_SHOWN = 180
+FITTED_COSTS = "The costs rest on fitted loads, so the paper's are not drawn beside them."
 
 ByShare = Mapping[int, Sequence[Day]]
 """Simulated days by percentage of generating households."""
@@ -48,30 +42,25 @@ def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
         ours = [100 * cost_share(sample, group) for sample in days.values()]
         return Line(name, list(days), ours, colour, dashed=dashed, marks=not dashed)
 
-    paper = [100 * share for share in PAPER_CONSUMERS.values()]
     axes = ("homes that generate (%)", "% of grid-only cost")
     return [
         draw_lines(
             "consumers",
             "Cost of consumers",
             "Without the market the cost is always 100 %. The more households generate, the more "
-            "hours neighbours can supply, and the lower the price.",
+            f"hours neighbours can supply, and the lower the price. {FITTED_COSTS}",
             axes,
-            [
-                line("with the market", trading, CONSUMERS, "a"),
-                Line("paper", list(PAPER_CONSUMERS), paper, "d", dashed=True, marks=True),
-            ],
+            [line("with the market", trading, CONSUMERS, "a")],
         ),
         draw_lines(
             "generators",
             "Cost of households with PV and a battery",
             "Negative values are net income. As more households generate, each sells less and at "
-            "a lower price, so its benefit from the market shrinks.",
+            f"a lower price, so its benefit from the market shrinks. {FITTED_COSTS}",
             axes,
             [
                 line("with the market", trading, GENERATORS, "b"),
                 line("without", alone, GENERATORS, "b", dashed=True),
-                Line("paper", [50], [100 * PAPER_GENERATORS], "d", marks=True),
             ],
         ),
     ]
@@ -103,8 +92,8 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
         _by_hour(
             "grid-by-size",
             "Grid import per household, by number of households",
-            "In the paper, the import at noon falls as households are added. Here 15 households "
-            "supply each other as well as 300 do.",
+            "The import at noon falls as households are added, as in the paper. Over the whole "
+            "day, 15 households supply each other about as well as 300 do.",
             "grid_wh",
             counts,
         ),
@@ -146,8 +135,8 @@ def minute_plot(homes: int) -> Plot:
     return draw_lines(
         "requests",
         f"Requests of {homes} homes at each gate",
-        "Intervals drawn from 5 to 60 minutes spread the requests, but nearly double their number. "
-        "Hourly requests at staggered times spread them without adding any.",
+        "Our random intervals of 5 to 60 minutes spread the requests, but nearly double their "
+        "number. Hourly requests at staggered times spread them without adding any.",
         ("minute", "requests"),
         [
             line("all on the hour", requests_by_minute(homes, gates=1), "b", dashed=True),
@@ -158,17 +147,19 @@ def minute_plot(homes: int) -> Plot:
 
 
 def price_plot() -> Plot:
-    """Plot how the suggested price drifts away from the value of the energy."""
+    """Plot the suggested price's drift with and without our term for scarcity."""
     return draw_lines(
         "price",
         "Mean price under constant demand",
-        "The paper's price is a mean of accepted offers. The cheapest offers are accepted first, "
-        "so the price falls to the floor in a surplus and does not rise in a shortage. With "
-        "scarcity_percent = 25 it does rise.",
+        "Our default price is a mean of accepted offers. The cheapest offers are accepted first, "
+        "so it falls to the floor in a surplus and hardly rises in a shortage. The paper's prices, "
+        "(5) and (6), also have a weighted term for energy, which our default drops. The curves "
+        "with scarcity_percent = 25 are therefore nearer to the paper, but the form and weight of "
+        "their term are ours.",
         ("gate", "price per kWh, between 0.08 and 0.27"),
         [
             Line(
-                f"{label}, {'with scarcity' if percent else 'the paper'}",
+                f"{label}, {'with scarcity' if percent else 'mean only'}",
                 range(1, GATES + 1),
                 [price / MICRO_PER_CURRENCY for price in price_path(percent, requested_wh)],
                 colour,

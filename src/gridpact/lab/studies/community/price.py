@@ -20,7 +20,7 @@ SPREAD = 0.05
 MINUTES = 60
 HOURS_COUNTED = 24
 GATES_PER_HOUR = 12
-"""Gates per hour, which give settlement intervals of 5 to 60 minutes. Source: 4.1, (14)."""
+"""Gates per hour. Source: 4.1, (14), for random intervals. Ours: their 5 to 60 minutes."""
 
 
 def price_path(scarcity_percent: int, requested_wh: int, seed: int = 1) -> list[int]:

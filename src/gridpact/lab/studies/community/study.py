@@ -16,9 +16,6 @@ from gridpact.lab.studies.community.days import (
 )
 from gridpact.lab.studies.community.figures import (
     HALF,
-    PAPER_ALL,
-    PAPER_CONSUMERS,
-    PAPER_GENERATORS,
     ByShare,
     cost_plots,
     hour_plots,
@@ -39,7 +36,7 @@ from gridpact.lab.studies.community.price import (
     requests_by_minute,
     staggered_requests_by_minute,
 )
-from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, points
+from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent
 from gridpact.lab.studies.plots import Plot
 from gridpact.markets.requests.settings import RequestConfig
 
@@ -55,16 +52,28 @@ SEEDS = 2
 NOON = range(11, 14)
 NOON_BY_SIZE = "larger communities import less per home at noon"
 MINUTE_HOMES = 60
-INVENTED = "depends on the tariff, which we invented, and on loads that we scaled"
+PAPER_CONSUMERS = {30: 0.683, 50: 0.602, 70: 0.447}
+"""Fraction of their cost that consumers still pay, by percentage of generating households.
+
+Source: section 4.2. Ours: that its 68.3 % belong to 30 %; the text says "over 30%".
+"""
+PAPER_GENERATORS = 0.196
+"""Cost fraction of generators when half of the households generate. Source: section 4.2."""
+PAPER_ALL = 0.431
+"""Cost fraction of all households when half of them generate. Source: section 4.2."""
+OUR_INPUTS = "our loads are fitted, and our tariff is invented"
+NOT_COMPARABLE = f"not comparable, because {OUR_INPUTS}"
 LEAD = (
     "Claims of Wang et al. (2023) about households that request energy from each other, "
     "simulated for one working day. The market's own rules trade and settle each day for "
-    "simulated members, each of which requests energy for 5 to 60 minutes at a time. Costs are "
-    "in percent of the cost of the same loads supplied by the grid alone.\n\nLoads are mean "
-    "November days of 16 households in New South Wales. As in the paper, they are scaled so that "
-    "PV plants on half of the households cover the total consumption. Generation is computed for "
+    "simulated members, each of which requests energy for 5 to 60 minutes at a time. The "
+    "suggested price is our default, which drops the paper's term for energy. Costs are in "
+    "percent of the cost of the same loads supplied by the grid alone.\n\nLoads are mean November "
+    "days of 16 households in New South Wales. We fitted their scale to a result of the paper: PV "
+    "plants on half of the households cover the total consumption. Generation is computed for "
     "Sydney under a clear sky. Our copy of the paper lacks the table of its tariff and the "
-    "figures of its loads and plants, so a result that differs does not refute the paper."
+    "figures of its loads and plants. All our costs and energies rest on the fitted loads, so "
+    "they neither confirm nor refute the paper's amounts."
 )
 
 
@@ -99,13 +108,10 @@ class CommunityResults:
         cases = [(name, theirs, self.trading[share], group) for name, theirs, share, group in rows]
         name = "generators' cost if half of the homes generate and unsold energy is curtailed"
         cases.append((name, PAPER_GENERATORS, self.spilling, GENERATORS))
-        claims = []
-        for name, theirs, days, group in cases:
-            ours = cost_share(days, group)
-            claims.append(
-                Claim(name, percent(theirs), percent(ours), f"{points(ours - theirs)}; {INVENTED}")
-            )
-        return claims
+        return [
+            Claim(name, percent(theirs), describe_fitted(cost_share(days, group)), NOT_COMPARABLE)
+            for name, theirs, days, group in cases
+        ]
 
     def _energies(self) -> list[Claim]:
         generators = [cost_share(days, GENERATORS) for days in self.trading.values()]
@@ -123,16 +129,16 @@ class CommunityResults:
                 "yes",
                 f"{percent(generators[0])} at {SHARES[0]} %, {percent(generators[-1])} at "
                 f"{SHARES[-1]} %",
-                "with our stand-in data, each earns less"
+                f"each earns less, but {OUR_INPUTS}"
                 if generators[-1] > generators[0]
-                else "none",
+                else OUR_INPUTS,
             ),
             Claim(
                 "the market reduces grid import in the peak hours, if half of the homes generate",
                 "yes",
                 f"{peaks[1]:.2f} instead of {peaks[0]:.2f} kWh per home from {PEAK_HOURS[0]}:00 "
                 f"to {PEAK_HOURS[-1] + 1}:00",
-                "our copy lacks the figures with the paper's amounts",
+                f"the paper names noon, and these hours are our reading; {OUR_INPUTS}",
             ),
             Claim(
                 NOON_BY_SIZE,
@@ -140,7 +146,8 @@ class CommunityResults:
                 f"{noon_kwh[0]:.2f} kWh per home from {NOON[0]}:00 to {NOON[-1] + 1}:00 with "
                 f"{min(self.sizes)} homes, {noon_kwh[-1]:.2f} with {max(self.sizes)}",
                 f"over the whole day, neighbours supply {percent(few)} and {percent(many)} of the "
-                "demand, which is equal within the variation between samples of homes",
+                "demand of our fitted loads, which is equal within the variation between samples "
+                "of homes",
             ),
             Claim(
                 "random settlement intervals relieve the network",
@@ -179,13 +186,19 @@ class CommunityResults:
             "Costs with other household profiles",
             ("homes that generate", "consumers", "generators", "SimBench: consumers", "generators"),
             rows,
-            "Customers and plants of a German village on a sunny day in June, at the same prices.",
+            "Customers and plants of a German village on a sunny day in June, at the same prices. "
+            "Both sets of loads are fitted in the same way.",
         )
 
 
 def list_noon_imports_kwh(sizes: Mapping[int, Sequence[Day]]) -> list[float]:
     """Return a household's grid import in the hours `NOON`, by number of households."""
     return [sum(per_home_kwh(days, "grid_wh")[hour] for hour in NOON) for days in sizes.values()]
+
+
+def describe_fitted(fraction: float) -> str:
+    """Format a fraction that follows from the fitted loads."""
+    return f"{percent(fraction)} (fitted loads)"
 
 
 def describe_requests(by_minute: Sequence[int]) -> str:

@@ -12,20 +12,19 @@ from gridpact.lab.studies.community.days import (
     cost_share,
     per_home_kwh,
 )
-from gridpact.lab.studies.community.figures import (
-    HALF,
-    PAPER_ALL,
-    PAPER_CONSUMERS,
-    PAPER_GENERATORS,
-    local_supply_share,
-)
+from gridpact.lab.studies.community.figures import HALF, local_supply_share
 from gridpact.lab.studies.community.homes import PEAK_HOURS
 from gridpact.lab.studies.community.price import requests_by_minute, staggered_requests_by_minute
 from gridpact.lab.studies.community.study import (
-    INVENTED,
     MINUTE_HOMES,
     NOON,
     NOON_BY_SIZE,
+    NOT_COMPARABLE,
+    OUR_INPUTS,
+    PAPER_ALL,
+    PAPER_CONSUMERS,
+    PAPER_GENERATORS,
+    describe_fitted,
     describe_requests,
     list_noon_imports_kwh,
 )
@@ -33,15 +32,18 @@ from gridpact.lab.studies.page import MINUS, percent
 from gridpact.lab.studies.papers.claims import (
     Answer,
     Control,
+    Finding,
     Paper,
     PaperClaim,
     Studies,
+    Verdict,
+    by_construction,
     compare_with_control,
     from_claim,
     from_numbers,
     numbers,
+    on_own_design,
     on_stand_in,
-    share,
     unknown,
 )
 
@@ -95,12 +97,26 @@ def _group(studies: Studies, group: str, kind: str = WITH) -> list[float]:
 
 def _falling_import(energies: str, hours: range) -> Answer:
     """Return a claim check that households import less as more of them generate."""
-    return compare_with_control(
-        lambda studies: _by_share(studies, energies, hours),
-        _falls,
-        lambda kwh: f"{_ends(kwh, 2)} kWh per home from {hours[0]}:00 to {hours[-1] + 1}:00",
-        Control(NO_MARKET, lambda studies: _by_share(studies, energies, hours, WITHOUT)),
-        chosen="the range is from 10 to 90 % generating homes, with loads that we scaled",
+    return on_stand_in(
+        compare_with_control(
+            lambda studies: _by_share(studies, energies, hours),
+            _falls,
+            lambda kwh: f"{_ends(kwh, 2)} kWh per home from {hours[0]}:00 to {hours[-1] + 1}:00",
+            Control(NO_MARKET, lambda studies: _by_share(studies, energies, hours, WITHOUT)),
+            chosen="the range is from 10 to 90 % generating homes, with fitted loads",
+        )
+    )
+
+
+def _fitted_amount(
+    place: str, claim: str, theirs: float, ours: Callable[[Studies], float]
+) -> PaperClaim:
+    """Return a claim of an amount, which our result from fitted loads cannot test."""
+    return PaperClaim(
+        place,
+        claim,
+        percent(theirs),
+        lambda studies: Finding(describe_fitted(ours(studies)), NOT_COMPARABLE, Verdict.UNKNOWN),
     )
 
 
@@ -130,56 +146,75 @@ CLAIMS = (
         "4.1, figures 3 and 4",
         "hourly loads of 15 homes and generation of 3",
         "not in our copy",
-        unknown("our copy lacks both figures", "16 homes of the same state and month"),
+        unknown("our copy lacks both figures", "16 homes of that state and month, fitted in scale"),
     ),
     PaperClaim(
         "4.1",
         "random settlement intervals relieve the network",
         "yes",
-        compare_with_control(
-            lambda _: requests_by_minute(MINUTE_HOMES),
-            lambda by_minute: max(by_minute) < MINUTE_HOMES / 2,
-            describe_requests,
-            Control(
-                "every home requests hourly, at a time of its own",
-                lambda _: staggered_requests_by_minute(MINUTE_HOMES),
+        on_stand_in(
+            compare_with_control(
+                lambda _: requests_by_minute(MINUTE_HOMES),
+                lambda by_minute: max(by_minute) < MINUTE_HOMES / 2,
+                describe_requests,
+                Control(
+                    "every home requests hourly, at a time of its own",
+                    lambda _: staggered_requests_by_minute(MINUTE_HOMES),
+                ),
+                chosen="the claim holds if hourly requests would all come on the hour, and not if "
+                "they would be staggered; the intervals are ours, and we simulate no network",
             ),
-            chosen="we count requests and simulate no network",
+            "untested, because our copy gives no distribution of the intervals",
         ),
     ),
     PaperClaim(
         "4.2, figure 5",
         "neighbours supply part of the demand",
         "yes",
-        compare_with_control(
-            lambda studies: local_supply_share(_days(studies, HALF)),
-            lambda served: served > 0,
-            lambda served: f"{percent(served)} of the daily demand, if half of the homes generate",
-            Control(NO_MARKET, lambda studies: local_supply_share(_days(studies, HALF, WITHOUT))),
-            chosen="any trade passes the test, and the amount depends on loads that we scaled",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: local_supply_share(_days(studies, HALF)),
+                lambda served: served > 0,
+                lambda served: (
+                    f"{percent(served)} of the daily demand, if half of the homes generate"
+                ),
+                Control(
+                    NO_MARKET, lambda studies: local_supply_share(_days(studies, HALF, WITHOUT))
+                ),
+                chosen="any trade passes the test, and the amount depends on fitted loads",
+            )
         ),
     ),
     PaperClaim(
         "4.2, figure 6",
         "demand per home is independent of the number of homes",
         "yes",
-        from_numbers(
-            lambda studies: (
-                f"{min(_by_size(studies)):.1f} to {max(_by_size(studies)):.1f} kWh "
-                "a day, with 15 to 300 homes"
-            ),
-            lambda studies: max(_by_size(studies)) < 1.1 * min(_by_size(studies)),
-            "within 10 %; follows from sampling all homes from the same 16 profiles",
+        on_stand_in(
+            by_construction(
+                "as in the paper, all homes are sampled from the same profiles, which are fitted "
+                "here; the means differ by less than 10 %",
+                from_numbers(
+                    lambda studies: (
+                        f"{min(_by_size(studies)):.1f} to {max(_by_size(studies)):.1f} kWh "
+                        "a day, with 15 to 300 homes"
+                    ),
+                    lambda studies: max(_by_size(studies)) < 1.1 * min(_by_size(studies)),
+                ),
+            )
         ),
     ),
     PaperClaim(
         "4.2, figure 7",
         "grid import per home at noon falls as the number of homes grows",
         "yes",
-        from_claim(
-            "community",
-            NOON_BY_SIZE,
-            lambda studies: _falls(list_noon_imports_kwh(numbers(studies, "community", "sizes"))),
+        on_stand_in(
+            from_claim(
+                "community",
+                NOON_BY_SIZE,
+                lambda studies: _falls(
+                    list_noon_imports_kwh(numbers(studies, "community", "sizes"))
+                ),
+            )
         ),
     ),
     PaperClaim(
@@ -198,55 +233,50 @@ CLAIMS = (
         "4.2, figure 9",
         "some energy is wasted if more than half of the homes generate",
         "yes",
-        unknown("our copy lacks the loads of figure 4", "we scaled our loads so that this holds"),
+        unknown("our copy lacks the loads of figure 4", "we fitted our loads to this statement"),
     ),
     *(
-        share(
+        _fitted_amount(
             "4.2, figure 10",
             f"consumers' cost if {generating} % of homes generate",
             theirs,
             _costs(generating, CONSUMERS),
-            shape=lambda ours: ours < 1,
-            chosen=INVENTED,
         )
         for generating, theirs in PAPER_CONSUMERS.items()
     ),
-    share(
+    _fitted_amount(
         "4.2, figure 10",
         "generators' cost if half of the homes generate",
         PAPER_GENERATORS,
         _costs(HALF, GENERATORS),
-        shape=lambda ours: 0 < ours < 1,
-        chosen=INVENTED,
     ),
-    share(
-        "4.2, figure 10",
-        "cost of all homes if half of them generate",
-        PAPER_ALL,
-        _costs(HALF, ALL),
-        shape=lambda ours: 0 < ours < 1,
-        chosen=INVENTED,
+    _fitted_amount(
+        "4.2, figure 10", "cost of all homes if half of them generate", PAPER_ALL, _costs(HALF, ALL)
     ),
     PaperClaim(
         "4.2, figure 10",
         f"generators earn money if {EARNS_FROM} % of homes generate",
         "yes",
-        from_numbers(
-            lambda studies: f"their cost is {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
-            lambda studies: _costs(EARNS_FROM, GENERATORS)(studies) < 0,
-            "in our simulation, they earn money at every share of generating homes",
+        on_own_design(
+            f"{OUR_INPUTS}; our generators earn money at every share of generating homes",
+            from_numbers(
+                lambda studies: f"their cost is {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
+                lambda studies: _costs(EARNS_FROM, GENERATORS)(studies) < 0,
+            ),
         ),
     ),
     PaperClaim(
         "4.2, figure 10",
         "consumers' cost falls as more homes generate",
         "yes",
-        compare_with_control(
-            lambda studies: _group(studies, CONSUMERS),
-            _falls,
-            lambda paid: f"{_ends(paid, 0)} %",
-            Control(NO_MARKET, lambda studies: _group(studies, CONSUMERS, WITHOUT)),
-            chosen=f"the range is from 10 to 90 % generating homes; {INVENTED}",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: _group(studies, CONSUMERS),
+                _falls,
+                lambda paid: f"{_ends(paid, 0)} %",
+                Control(NO_MARKET, lambda studies: _group(studies, CONSUMERS, WITHOUT)),
+                chosen=f"the range is from 10 to 90 % generating homes; {OUR_INPUTS}",
+            )
         ),
     ),
     PaperClaim(
@@ -257,7 +287,9 @@ CLAIMS = (
             from_numbers(
                 lambda studies: f"{_ends(_group(studies, GENERATORS), 0)} %",
                 lambda studies: _falls(_group(studies, GENERATORS)),
-                otherwise="generators earn money, and each sells less as their number grows",
+                OUR_INPUTS,
+                "with our fitted loads, generators earn money, and each sells less as their number "
+                "grows",
             )
         ),
     ),
@@ -265,41 +297,39 @@ CLAIMS = (
         "4.2, figure 10",
         "if 30 % of homes generate, consumers pay less than generators do without the market",
         "yes",
-        on_stand_in(
+        on_own_design(
+            f"{OUR_INPUTS}; our generators earn money even without a market",
             from_numbers(
                 lambda studies: (
                     f"{percent(_costs(30, CONSUMERS)(studies))}; "
-                    f"{percent(cost_share(_days(studies, 30, 'without_market'), GENERATORS))}"
+                    f"{percent(cost_share(_days(studies, 30, WITHOUT), GENERATORS))}"
                 ),
                 lambda studies: (
                     _costs(30, CONSUMERS)(studies)
                     < cost_share(_days(studies, 30, WITHOUT), GENERATORS)
                 ),
-                otherwise="in our simulation, generators earn money even without a market",
-            )
+            ),
         ),
     ),
-    share(
-        "Abstract",
-        "customers' saving",
-        ABSTRACT,
-        lambda studies: 1 - _costs(HALF, ALL)(studies),
-        shape=lambda ours: ours > 0,
-        chosen=INVENTED,
+    _fitted_amount(
+        "Abstract", "customers' saving", ABSTRACT, lambda studies: 1 - _costs(HALF, ALL)(studies)
     ),
     PaperClaim(
         "Abstract and 5",
         "the market shifts grid import out of the peak hours",
         "yes",
-        from_numbers(
-            lambda studies: (
-                f"{_peak_kwh(studies, WITH):.2f} instead of {_peak_kwh(studies, WITHOUT):.2f} kWh "
-                f"per home in the tariff's peak hours; {max(_grid_kwh(studies, WITH)):.2f} "
-                f"instead of {max(_grid_kwh(studies, WITHOUT)):.2f} kWh in the hour of the "
-                "highest import"
-            ),
-            lambda studies: _peak_kwh(studies, WITH) < _peak_kwh(studies, WITHOUT),
-            f"the test reads the tariff's peak hours, not the highest import; {INVENTED}",
+        on_stand_in(
+            from_numbers(
+                lambda studies: (
+                    f"{_peak_kwh(studies, WITH):.2f} instead of {_peak_kwh(studies, WITHOUT):.2f} "
+                    "kWh per home in the tariff's peak hours; "
+                    f"{max(_grid_kwh(studies, WITH)):.2f} instead of "
+                    f"{max(_grid_kwh(studies, WITHOUT)):.2f} kWh in the hour of the highest import"
+                ),
+                lambda studies: _peak_kwh(studies, WITH) < _peak_kwh(studies, WITHOUT),
+                "the test reads the peak as our tariff's peak hours, not as the highest import; "
+                f"section 4.2 names noon; {OUR_INPUTS}",
+            )
         ),
     ),
 )
@@ -315,8 +345,8 @@ CESDT23 = Paper(
     claims=CLAIMS,
     data={
         "loads": (
-            "mean November days of 16 homes in New South Wales, scaled so that plants on half of "
-            "the homes cover the total consumption, as in section 4.2"
+            "mean November days of 16 homes in New South Wales, with a scale fitted to section "
+            "4.2, so that plants on half of the homes cover the total consumption"
         ),
         "plants": "5 kW, computed for Sydney under a clear sky; batteries of 5 kWh",
         "prices": (
@@ -325,15 +355,16 @@ CESDT23 = Paper(
         "homes": "two samples of 30 homes; at least 120 homes in total for each community size",
     },
     readings={
-        "In our copy, the formulas of the suggested price, (5) and (6), have lost their layout and "
-        "do not match their description.": "we use the mean of the most recent accepted prices",
-        "That price falls to the floor and hardly rises, because the cheapest offers are accepted "
-        "first.": "an optional scarcity term raises the price",
-        "Sellers are sorted from low to high in the text and from high to low in (12).": (
-            "we follow the text"
+        "The selling and buying prices, (5) and (6), each weight an energy and the mean price. Our "
+        "copy has lost their layout, and gives no weights.": (
+            "the study uses one price, the mean of recently accepted offers, and so drops the term "
+            "for energy; the option scarcity_percent adds such a term in a form of ours"
         ),
-        "The abstract's saving of 60 % does not appear in section 4.2, where all homes together "
-        "pay 43.1 %.": ("we compare our result with both figures"),
+        "Section 3.3.2 sorts sellers from low to high, and our copy of (12) from high to low.": (
+            "we accept the cheapest offers first"
+        ),
+        "The abstract does not say which customers save 60 %. In section 4.2, all homes together "
+        "save 56.9 % if half of them generate.": "we take it for that case",
     },
     shown=(
         ("Figure 5", "community", "usage"),
