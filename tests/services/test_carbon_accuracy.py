@@ -7,11 +7,13 @@ from dataclasses import replace
 from datetime import date
 from pathlib import Path
 
+from tests.support.state_reads import record_reads
 from tests.unit.simulation.runner.small_day import traced
 
 from gridpact.core.model import Plant
 from gridpact.node import audit_ledger
-from gridpact.simulation.runner import run_scenario
+from gridpact.node.rpc import RemoteEngine
+from gridpact.simulation.runner import run, run_scenario
 
 
 def test_a_validator_with_wrong_carbon_results_loses_its_seat(tmp_path: Path) -> None:
@@ -39,3 +41,16 @@ def test_a_validator_with_wrong_carbon_results_loses_its_seat(tmp_path: Path) ->
         assert sorted(first) == names[:4]
         assert sorted(last) == [names[0], *names[2:]]
     assert audit_ledger(ledger).ok
+
+
+def test_direct_reads_see_the_reports_of_the_validators(tmp_path, monkeypatch):
+    scenario = replace(traced(tmp_path), slot_length_s=21_600)
+    reads = record_reads(monkeypatch)
+    direct = run_scenario(scenario, tmp_path / "direct/ledger", engine="ea-dpos")
+    assert reads.count("consensus") == 1 + scenario.days < len(reads)
+    in_memory = run_scenario(scenario, tmp_path / "memory", engine="memory")
+    assert [list(bill.lines) for bill in direct.bills] == [list(b.lines) for b in in_memory.bills]
+    # The root includes the reports, so an engine without them is no reference.
+    monkeypatch.setattr(run, "DirectReadEngine", RemoteEngine)
+    reference = run_scenario(scenario, tmp_path / "consensus/ledger", engine="ea-dpos")
+    assert direct.ledger.market_state_root == reference.ledger.market_state_root

@@ -5,6 +5,7 @@ from datetime import date
 
 from tests.support.node_runs import read_phase, read_value
 from tests.support.running_community import Processes
+from tests.support.state_reads import record_reads
 from tests.support.trading_community import admit, init
 from tests.unit.markets.microgrid.test_trading import cut
 
@@ -17,9 +18,10 @@ from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import audit_ledger
+from gridpact.node.rpc import RemoteEngine
 from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
-from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.runner import run, run_scenario
 
 DAY = date(2026, 6, 30)
 
@@ -31,6 +33,18 @@ def test_a_run_has_the_bills_of_the_embedded_engine(tmp_path):
     assert len({slot.solver for slot in led.own.slots} - {"", "operator"}) == 2
     assert [list(bill.lines) for bill in led.bills] == [list(b.lines) for b in embedded.bills]
     assert audit_ledger(tmp_path / "ledger").ok
+
+
+def test_direct_reads_see_the_clearings_of_the_validators(tmp_path, monkeypatch):
+    scenario = cut(microgrid_scenario(None), 10, 12)
+    reads = record_reads(monkeypatch)
+    direct = run_scenario(scenario, tmp_path / "direct/ledger", engine="sdbft")
+    turns = sum(1 + len(slot.passed_over) for slot in direct.own.slots)
+    assert reads.count("consensus") == 1 + turns < len(reads)
+    # The root includes who sent each clearing, so an engine without leaders is no reference.
+    monkeypatch.setattr(run, "DirectReadEngine", RemoteEngine)
+    reference = run_scenario(scenario, tmp_path / "consensus/ledger", engine="sdbft")
+    assert direct.ledger.market_state_root == reference.ledger.market_state_root
 
 
 def test_a_community_clears_after_a_silent_and_a_wrong_leader(tmp_path):

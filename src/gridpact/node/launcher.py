@@ -29,7 +29,12 @@ LOG_LINES = 20
 
 @asynccontextmanager
 async def run_engine(
-    engine: str, folder: Path, genesis: Genesis, *, program: Sequence[str] = ()
+    engine: str,
+    folder: Path,
+    genesis: Genesis,
+    *,
+    program: Sequence[str] = (),
+    client: type[RemoteEngine] = RemoteEngine,
 ) -> AsyncIterator[EnginePort]:
     """Run an engine on a new ledger for the duration of the `async with` block.
 
@@ -39,6 +44,7 @@ async def run_engine(
         folder: the ledger's folder, empty or absent. A network leaves a copy of its first
             validator's ledger there, and the validators' home folders beside it.
         program: the command that runs a validator, if not the usual one.
+        client: the type of the client that connects to a network.
 
     Raises:
         InputError: a ledger exists, or the engine is not installed.
@@ -62,7 +68,7 @@ async def run_engine(
     try:
         network.start()
         async with _while_all_run(network):
-            remote = await RemoteEngine.connect(network.sockets)
+            remote = await client.connect(network.sockets)
             try:
                 yield remote
                 height = (await remote.status()).height

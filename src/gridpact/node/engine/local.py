@@ -152,6 +152,14 @@ class LocalEngine(ABC):
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
         """Return the state value of each key, or None where there is none."""
         await self._until_readable()
+        return self._look_up(keys)
+
+    async def read_local_values(self, keys: Sequence[str]) -> list[Wire | None]:
+        """Return `values` as of this node's last block, without asking other nodes for theirs."""
+        await self._until_between_blocks()
+        return self._look_up(keys)
+
+    def _look_up(self, keys: Sequence[str]) -> list[Wire | None]:
         entries = map(self.application.state.entries.get, keys)
         return [None if entry is None else entry.value for entry in entries]
 
@@ -178,3 +186,7 @@ class LocalEngine(ABC):
     async def _until_readable(self) -> None:
         """Wait until the in-memory state may be read, or raise the engine's error."""
         self._intake.check()
+
+    async def _until_between_blocks(self) -> None:
+        """Wait until no block is partly executed; an engine with local reads needs nothing else."""
+        await self._until_readable()

@@ -432,6 +432,11 @@ class ReplicaEngine(LocalEngine):
             self._intake.check()
             await self._wait_for_change()
 
+    async def _until_between_blocks(self) -> None:
+        # A block is executed and saved without yielding to the event loop, also in a catch-up, so
+        # only a failure can leave one unfinished.
+        self._intake.check()
+
     async def _wait_for_change(self) -> None:
         self._changed.clear()
         await self._changed.wait()

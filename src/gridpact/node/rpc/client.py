@@ -54,7 +54,7 @@ class DisconnectedError(LocalApiError):
     """The connection ended before the response; the request may have been served."""
 
 
-class _Connection:
+class Connection:
     """A connection to one node."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -84,6 +84,7 @@ class _Connection:
             self._waiting.pop(number, None)
 
     async def close(self) -> None:
+        """Disconnect, which fails the pending requests."""
         self._task.cancel()
         await asyncio.gather(self._task, return_exceptions=True)
 
@@ -114,7 +115,7 @@ class RemoteEngine:
     def __init__(self, doors: Sequence[Path]) -> None:
         self._sockets = list(doors)
         self._at = 0
-        self._connection: _Connection | None = None
+        self._connection: Connection | None = None
         self._connecting = asyncio.Lock()
         self._closed = False
         self.genesis_hash = b""
@@ -205,7 +206,7 @@ class RemoteEngine:
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
         """Return the state value of each key, or None where there is none."""
-        encoded = (await self._ask(api.StateValues, partial(api.Values, keys=list(keys)))).values
+        encoded = (await self._request_values(list(keys))).values
         return [
             None if data is None else decode(_type_of(key), data)
             for key, data in zip(keys, encoded, strict=True)
@@ -220,12 +221,15 @@ class RemoteEngine:
             entry = Entry(decode(_type_of(key), value), salt, -1, value)
         return QueryResult(read_record(proved.record), entry, decode(MapProof, proved.proof))
 
+    async def _request_values(self, keys: list[str]) -> api.StateValues:
+        return await self._ask(api.StateValues, partial(api.Values, keys=keys))
+
     async def _ask(self, kind: type[AnswerType], make: Callable[[int], api.Request]) -> AnswerType:
         """Send an idempotent request, retrying after a disconnect."""
         while True:
             connection = await self._open()
             with contextlib.suppress(DisconnectedError):
-                return _expect(kind, await connection.ask(make))
+                return expect_answer(kind, await connection.ask(make))
 
     def _send(self) -> None:
         unsent, self._unsent = self._unsent, []
@@ -249,7 +253,7 @@ class RemoteEngine:
                     is_retry = True
                     continue
                 break
-            verdicts = [Verdict(number) for number in _expect(api.Verdicts, answer).verdicts]
+            verdicts = [Verdict(number) for number in expect_answer(api.Verdicts, answer).verdicts]
         except Exception as error:  # noqa: BLE001 - passed to all waiting callers
             for _, future in batch:
                 if not future.done():
@@ -267,7 +271,7 @@ class RemoteEngine:
             if not future.done():
                 future.set_result(verdict)
 
-    async def _open(self) -> _Connection:
+    async def _open(self) -> Connection:
         """Return the open connection, or connect to the next node that answers.
 
         Raises:
@@ -285,11 +289,11 @@ class RemoteEngine:
                     self._at += 1
                     await asyncio.sleep(RETRY_S)
                     continue
-                self._connection = _Connection(reader, writer)
+                self._connection = Connection(reader, writer)
                 await self._resubmit(self._connection)
             return self._connection
 
-    async def _resubmit(self, connection: _Connection) -> None:
+    async def _resubmit(self, connection: Connection) -> None:
         """Resubmit the transactions that another node accepted without giving a receipt.
 
         A full mempool is retried. Any other rejected transaction may still be committed through the
@@ -319,11 +323,11 @@ async def _who_acknowledged(
     with contextlib.suppress(OSError, LocalApiError):
         async with asyncio.timeout(SILENT_S):
             with unix_address(path) as address:
-                connection = _Connection(*await asyncio.open_unix_connection(address))
+                connection = Connection(*await asyncio.open_unix_connection(address))
             try:
                 make_request = partial(api.AcknowledgersRequest, market=market, round=round_number)
                 answer = await connection.ask(make_request)
-                return _expect(api.Acknowledgements, answer)
+                return expect_answer(api.Acknowledgements, answer)
             finally:
                 await connection.close()
     return None
@@ -333,7 +337,8 @@ def _type_of(key: str) -> type[Wire]:
     return LEAVES[key.partition("/")[0]].wire_type
 
 
-def _expect(kind: type[AnswerType], answer: api.Answer) -> AnswerType:
+def expect_answer(kind: type[AnswerType], answer: api.Answer) -> AnswerType:
+    """Return a response of the expected type, or raise the error that the node reported."""
     if isinstance(answer, api.Failure):
         if answer.where:
             raise InputError([Problem(answer.where, answer.text)])

@@ -45,6 +45,12 @@ class Values(_Message, frozen=True, tag=3):
     keys: list[str]
 
 
+class LocalValues(_Message, frozen=True, tag=21):
+    """Request for state values as of the node's last block, which may not be the network's last."""
+
+    keys: list[str]
+
+
 class Query(_Message, frozen=True, tag=4):
     """Request for a state entry with its proof."""
 
@@ -86,6 +92,7 @@ Request = (
     Submit
     | Receipts
     | Values
+    | LocalValues
     | Query
     | Status
     | AcknowledgersRequest

@@ -136,11 +136,8 @@ class LocalApi(OwnerServer):
                             for outcome in outcomes
                         ],
                     )
-                case api.Values(keys=keys):
-                    values = await self._engine.values(keys)
-                    return api.StateValues(
-                        number, [None if v is None else encode(v) for v in values]
-                    )
+                case api.Values() | api.LocalValues():
+                    return await self._read_values(request)
                 case api.Query(key=key):
                     return await self._prove(number, key)
                 case api.NextBlock(height=height):
@@ -171,6 +168,13 @@ class LocalApi(OwnerServer):
         if not isinstance(self._engine, EmbeddedEngine):  # a validator's log would keep the data
             raise InputError([Problem(participant, "stop the validator before an erasure")])
         return remove_closed_from(self._engine.ledger, participant)
+
+    async def _read_values(self, request: api.Values | api.LocalValues) -> api.StateValues:
+        if isinstance(request, api.LocalValues):
+            values = await cast("LocalEngine", self._engine).read_local_values(request.keys)
+        else:
+            values = await self._engine.values(request.keys)
+        return api.StateValues(request.number, [None if v is None else encode(v) for v in values])
 
     async def _prove(self, number: int, key: str) -> api.StateProof:
         result = await self._engine.query(key)

@@ -59,12 +59,12 @@ class CarbonCheckRun:
     async def collect(self, day: str) -> None:
         """Wait until each validator has reported on the pending allocation, or has failed to."""
         errors = await asyncio.gather(*map(_request_report, self._homes.values()))
+        self._outbox.note_foreign_write()
         parties = await self._outbox.engine.values([party_key(name) for name in self._homes])
         for name, error, party in zip(self._homes, errors, parties, strict=True):
             self._outbox.wallet.resume(name, cast("Party", party).nonce)
             if error:
                 self.warnings.append(f"{name} reported no carbon results for {day}: {error}")
-        self._outbox.on_change()
 
     async def review(self, day: str) -> None:
         """Warn about inaccurate validators, after the barrier that evaluated their reports."""

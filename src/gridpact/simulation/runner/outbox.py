@@ -23,6 +23,7 @@ from gridpact.node.client.submitter import (
     Submitter,
     TransactionRequest,
 )
+from gridpact.node.rpc.direct_reads import DirectReadEngine
 from gridpact.simulation.runner.trade_log import TradeLog
 
 Signed = TransactionRequest | tuple[bytes, bytes]
@@ -47,7 +48,7 @@ class Outbox(Submitter):
         """Receives all orders and trades, if the caller of the run wants them."""
         self.author = cache(self._author)
         self.on_change: Callable[[], None] = lambda: None
-        """Called after each submission."""
+        """Called after each submission, and after each foreign write."""
         self.trusts_wallet = False
         """Whether nobody else signs for the parties, so that their nonces need not be read."""
         self.solver_homes: dict[str, Path] = {}
@@ -106,6 +107,12 @@ class Outbox(Submitter):
                 self.wallet.resume(transaction.author.party, nonce)
         self._record([outcome.verdict for outcome in outcomes])
         return outcomes
+
+    def note_foreign_write(self) -> None:
+        """Make later reads include what a validator has submitted itself, past this outbox."""
+        if isinstance(self.engine, DirectReadEngine):
+            self.engine.note_foreign_write()
+        self.on_change()
 
     def _record(self, verdicts: list[Verdict]) -> list[Verdict]:
         self.verdicts.update(verdict.name for verdict in verdicts)

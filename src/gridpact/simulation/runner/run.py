@@ -21,6 +21,7 @@ from gridpact.node.engine.batch import BatchEngine, BatchWallet, batch_engine
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.memory import MemoryEngine, UnsignedWallet
 from gridpact.node.launcher import NETWORK, run_engine
+from gridpact.node.rpc.direct_reads import DirectReadEngine
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.simulation.runner.carbon_checks import TRACER_MODULE, CarbonCheckRun, checks_carbon
 from gridpact.simulation.runner.genesis import genesis_of
@@ -123,10 +124,11 @@ async def _trade(
     program = (sys.executable, "-m", module, str(scenario.seed)) if module else ()
     keys = SimulatedKeys(scenario.seed)
     genesis = genesis_of(scenario, keys, validators, checks_carbon=is_checked)
+    # Only this run and the validators' `program` write to the ledger, which allows direct reads.
     async with (
         batch_engine(folder, genesis)
         if engine_name == EMBEDDED
-        else run_engine(engine_name, folder, genesis, program=program)
+        else run_engine(engine_name, folder, genesis, program=program, client=DirectReadEngine)
     ) as engine:
         trader = make_trader(engine, scenario, profiles, _make_wallet(keys, engine))
         if module:

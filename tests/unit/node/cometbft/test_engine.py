@@ -128,6 +128,20 @@ def test_a_receipt_comes_with_the_block(run: Run) -> None:
     run(work)
 
 
+def test_a_local_read_waits_until_an_executed_block_is_committed(run: Run) -> None:
+    async def work(engine: CometbftEngine, node: Node) -> None:
+        await submit(engine, node.dialogue.bench.tariff())
+        await node.offered.wait()
+        await node.adapter.answer(abci.FINALIZE_BLOCK, node.dialogue.request(*node.pool))
+        reading = asyncio.create_task(engine.read_local_values(["party/prices"]))
+        await asyncio.sleep(0)
+        assert not reading.done()
+        await node.adapter.answer(abci.COMMIT, abci.Empty())
+        assert (await reading)[0].nonce == 1
+
+    run(work)
+
+
 def test_mempool_rejection_is_returned_as_a_refusal(run: Run) -> None:
     async def work(engine: CometbftEngine, node: Node) -> None:
         bench = node.dialogue.bench

@@ -26,9 +26,10 @@ from gridpact.consensus.state_machine import (
     Restore,
 )
 from gridpact.core.codec import Wire, encode, sha256
-from gridpact.core.errors import InputError
+from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import OPERATOR, Phase, Verdict
 from gridpact.ledger.kernel.blocks import Receipt, header_hash, header_of
+from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.node import Refusal
 from gridpact.node.replica import engine as engine_module
@@ -81,6 +82,34 @@ def test_receipt_waits_until_the_block_is_committed(run: Run) -> None:
         rig.decide(rig.proposals()[0][1])
         assert isinstance(await waiting, Receipt)
         assert rig.ledger.store.find_transaction(sha256(ann[0])) is not None
+
+    run(work)
+
+
+def test_local_read_sees_executed_blocks_without_asking_the_leader(run: Run) -> None:
+    async def work(rig: Rig) -> None:
+        rig.follow()
+        keys = [party_key("prices")]
+        assert (await rig.engine.read_local_values(keys))[0].nonce == 0
+        rig.decide(block_of(rig.ledger, rig.bench.tariff()))
+        assert (await rig.engine.read_local_values(keys))[0].nonce == 1
+        assert not rig.sent
+
+    run(work)
+
+
+def test_local_read_never_sees_a_block_that_was_not_saved(
+    run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail(*_: object) -> None:
+        raise StoreError("the disk is full")
+
+    async def work(rig: Rig) -> None:
+        rig.follow()
+        monkeypatch.setattr(type(rig.ledger.store), "save_block", fail)
+        rig.decide(block_of(rig.ledger, rig.bench.tariff()))
+        with pytest.raises(StoreError):
+            await rig.engine.read_local_values([party_key("prices")])
 
     run(work)
 

@@ -13,6 +13,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.support.ledger_harness import Bench, Signed
+from tests.support.state_reads import record_reads
 from tests.support.waiting import HANG_S, run_on_idle_clock
 
 from gridpact.core.codec import Wire, sha256
@@ -26,6 +27,7 @@ from gridpact.node.rpc import LocalApi, NodeStatus, RemoteEngine, rpc_socket_pat
 from gridpact.node.rpc import client as remote_module
 from gridpact.node.rpc import messages as messages_module
 from gridpact.node.rpc import server as server_module
+from gridpact.node.rpc.direct_reads import DirectReadEngine
 from gridpact.node.rpc.messages import (
     ANSWERS,
     MESSAGE_BYTES_MAX,
@@ -143,8 +145,8 @@ class Rig:
     def path(self, name: str = "val-1") -> Path:
         return self.folder / f"{name}.sock"
 
-    async def connect(self, *names: str) -> RemoteEngine:
-        remote = await RemoteEngine.connect([self.path(name) for name in names or ("val-1",)])
+    async def connect(self, *names: str, client: type[RemoteEngine] = RemoteEngine) -> RemoteEngine:
+        remote = await client.connect([self.path(name) for name in names or ("val-1",)])
         self._stack.push_async_callback(remote.close)
         return remote
 
@@ -700,3 +702,90 @@ def test_closing_the_server_releases_pending_requests(run: Run) -> None:
         assert await reader.read() == b""
 
     run(work)
+
+
+# Direct reads
+
+
+@pytest.mark.parametrize(
+    ("client", "later"), [(RemoteEngine, "consensus"), (DirectReadEngine, "direct")]
+)
+def test_only_a_direct_client_skips_consensus_and_it_sees_its_writes(
+    run: Run, monkeypatch: pytest.MonkeyPatch, client: type[RemoteEngine], later: str
+) -> None:
+    reads = record_reads(monkeypatch)
+
+    async def work(rig: Rig) -> None:
+        await rig.open(await rig.embedded())
+        remote = await rig.connect(client=client)
+        assert (await remote.values([party_key("prices")]))[0].nonce == 0
+        tariff = rig.bench.tariff()
+        await remote.submit(*tariff)
+        await remote.receipts([sha256(tariff[0])])
+        prices, nobody = await remote.values([party_key("prices"), party_key("nobody")])
+        assert (prices.nonce, nobody) == (1, None)
+
+    run(work)
+    assert reads == ["consensus", later]
+
+
+@pytest.mark.parametrize("successor", ["val-1", "val-2"])
+def test_a_direct_read_that_loses_its_node_is_repeated_through_consensus(
+    run: Run, monkeypatch: pytest.MonkeyPatch, successor: str
+) -> None:
+    reads = record_reads(monkeypatch)
+
+    async def work(rig: Rig) -> None:
+        engine = await rig.embedded()
+        first = await rig.open(engine)
+        remote = await rig.connect("val-1", "val-2", client=DirectReadEngine)
+        expected = await remote.values([CLOCK])
+        first.silent = True
+        first.asked.clear()
+        reading = asyncio.create_task(remote.values([CLOCK]))
+        await first.asked.wait()
+        await first.close()
+        await rig.open(engine, successor)
+        assert await reading == await remote.values([CLOCK]) == expected
+
+    run(work)
+    assert reads == ["consensus", "direct", "consensus", "direct"]
+
+
+def test_a_foreign_write_needs_a_consensus_read_that_began_after_it(
+    run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    reads = record_reads(monkeypatch)
+
+    async def work(rig: Rig) -> None:
+        await rig.open(await rig.embedded())
+        remote = await rig.connect(client=DirectReadEngine)
+        overlapping = asyncio.create_task(remote.values([CLOCK]))
+        await asyncio.sleep(0)
+        assert reads == ["consensus"]
+        assert not overlapping.done()
+        remote.note_foreign_write()
+        await overlapping
+        await remote.values([CLOCK])
+        await remote.values([CLOCK])
+
+    run(work)
+    assert reads == ["consensus", "consensus", "direct"]
+
+
+def test_a_failed_consensus_read_allows_no_direct_read(
+    run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    reads = record_reads(monkeypatch)
+
+    async def work(rig: Rig) -> None:
+        engine = ScriptedEngine()
+        engine.error = StoreError("the disk is full")
+        await rig.open(engine)
+        remote = await rig.connect(client=DirectReadEngine)
+        for _ in range(2):
+            with pytest.raises(LocalApiError):
+                await remote.values([CLOCK])
+
+    run(work)
+    assert reads == ["consensus", "consensus"]

@@ -68,12 +68,12 @@ async def clear_by_leaders(outbox: Outbox, slot: Slot) -> SolvedSlot:
     errors = {}
     for name in leaders:
         errors[name] = await announce_turn(outbox.solver_homes[name], slot.start_s, TURN_S)
+        outbox.note_foreign_write()
         with _read_latest(outbox) as view:
             outbox.wallet.resume(name, cast("Party", view.party(name)).nonce)
             clearing = view.get(clearing_key(market.market, slot.start_s), Clearing)
         if clearing is not None and not clearing.left_out:
             break
-    outbox.on_change()
     await outbox.advance(slot, Phase.CLEARED)
     if not has_bids:
         return SolvedSlot(refused=NO_BIDS)

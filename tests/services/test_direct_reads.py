@@ -1,0 +1,59 @@
+"""A run on SDBFT validators, whose client reads its validator's state directly."""
+
+import asyncio
+from contextlib import closing
+
+import msgspec
+from tests.unit.simulation.runner.small_day import scenario_in
+
+from gridpact.consensus.pbft.messages import Proof
+from gridpact.node import LedgerStore, SimulatedKeys, Wallet
+from gridpact.node.devnet import Devnet
+from gridpact.node.rpc.direct_reads import DirectReadEngine
+from gridpact.simulation.runner import DayTrader, genesis_of, run_scenario
+from gridpact.simulation.scenario import load_profiles
+
+
+def compute_embedded_root(scenario, folder):
+    return run_scenario(scenario, folder / "embedded").ledger.market_state_root
+
+
+def test_a_day_needs_hardly_more_rounds_than_blocks(tmp_path):
+    scenario = scenario_in(tmp_path)  # 24 slots, so that the few rounds of the start weigh little
+    result = run_scenario(scenario, tmp_path / "ledger", engine="sdbft")
+    with closing(LedgerStore.open(tmp_path / "ledger", writable=False)) as store:
+        blocks = store.height()
+        proof = msgspec.msgpack.decode(store.decision_proof(blocks), type=Proof)
+    # The protocol's height also counts the rounds that only confirm a read.
+    assert blocks <= proof.certificate.height <= 1.05 * blocks
+    assert result.ledger.market_state_root == compute_embedded_root(scenario, tmp_path)
+
+
+def test_a_client_whose_validator_is_killed_reaches_the_same_root(tmp_path):
+    scenario = scenario_in(tmp_path, slot_length_s=6 * 3600)
+    # `run_scenario` ends when a validator stops, so this test starts the network itself.
+    keys = SimulatedKeys(scenario.seed)
+    network = Devnet.create(tmp_path / "network", genesis_of(scenario, keys), "sdbft")
+
+    async def trade():
+        engine = await DirectReadEngine.connect(network.sockets)
+        try:
+            first = (await engine.status()).name
+
+            def kill_validator(done, slots, _result):
+                if done == slots // 2:
+                    network.kill(first)
+
+            wallet = Wallet(keys, engine.genesis_hash)
+            await DayTrader(engine, scenario, load_profiles(scenario), wallet).trade(kill_validator)
+            return first, await engine.status()
+        finally:
+            await engine.close()
+
+    try:
+        network.start()
+        first, status = asyncio.run(trade())
+    finally:
+        network.stop()
+    assert status.name != first
+    assert status.market_root.hex() == compute_embedded_root(scenario, tmp_path)
