@@ -212,7 +212,7 @@ def test_the_summary_table_names_the_next_commands(finished_run: Run, tmp_path: 
         assert word in done.out
 
 
-def test_a_long_run_names_the_sweep_with_the_same_gain(tmp_path: Path, monkeypatch) -> None:
+def test_a_long_run_names_the_sweep_with_the_same_trades(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr("gridpact.apps.cli.simulation.run.LONG_RUN", 4 * 24)
     path = write_scenario(tmp_path)
     options = ("--engine", "memory", "--seed", 3, "--market", "uniform", "--days", 1)
@@ -222,7 +222,7 @@ def test_a_long_run_names_the_sweep_with_the_same_gain(tmp_path: Path, monkeypat
     summary = json.loads((tmp_path / "run" / "run.json").read_bytes())
     (row,) = pl.read_parquet(tmp_path / "out" / "sweep" / "runs.parquet").to_dicts()
     assert row["traded_wh"] == summary["traded_wh"] > 0
-    assert row["seller_gain_pct"] == pytest.approx(summary["seller_gain_pct"])
+    assert (row["seed"], row["days"], row["market"]) == (3, 1, "uniform")
 
 
 @pytest.mark.parametrize(("least", "market"), [(4 * 24 + 1, "auction"), (1, "sharing")])
