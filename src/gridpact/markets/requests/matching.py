@@ -26,7 +26,8 @@ def accept_offers(requests: Orders, offers: Orders, tie: TieRule) -> Matching:
     >>> accept_offers(requests, offers, TieRule.PRO_RATA).trades.energy_wh
     array([51, 51, 51, 51, 51, 50, 50, 50, 50, 50])
 
-    Source: [CESDT23], section 2, steps 7 and 8, and (12), (13).
+    Source: [CESDT23], section 2, steps 7 and 8, and (12), (13). Ours: each offer is paid its own
+    price, and the rule for ties.
     """
     matching = match_quotes(requests, offers, tie)
     trades = matching.trades

@@ -4,8 +4,8 @@ For each slot, the caller gets the order quantity from `expected_net_wh`, and pa
 and generation to `deliver` after clearing. It calls `plan` with a fresh forecast at least once a
 day. The planner sees no other home and no market, only the prices that it is given.
 
-Source: [CESDT23], section 3 (the home energy management system). Ours: everything between the
-forecast and the meter that the paper leaves open.
+Source: [CESDT23], sections 2 and 3 (the home energy management system). Ours: everything between
+the forecast and the meter that the paper leaves open.
 """
 
 from __future__ import annotations

@@ -54,7 +54,8 @@ def self_consumption(horizon: Horizon, choice: Choice | None = None) -> Schedule
     battery charges from any surplus and covers any deficit. It never exports, and vehicles never
     discharge. `choice` replaces the schedule of loads and vehicles.
 
-    Source: [CESDT23], section 3.3.1, "energy self-arrangement of the demand side".
+    Ours: this rule. [CESDT23], section 3.3.1, only names the aim of its bidding model, "energy
+    self-arrangement of the demand side".
     """
     return horizon.outcome(choice or place_by_price(horizon), _follow_surplus)
 

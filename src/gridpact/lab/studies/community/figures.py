@@ -93,7 +93,8 @@ def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
             "grid-by-size",
             "Grid import per household, by number of households",
             "The import at noon falls as households are added, as in the paper. Over the whole "
-            "day, 15 households supply each other about as well as 300 do.",
+            "day, 15 households supply each other about as well as 300 do. These runs have one "
+            "round an hour, without the paper's random intervals.",
             "grid_wh",
             counts,
         ),

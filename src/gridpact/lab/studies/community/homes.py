@@ -83,8 +83,9 @@ class ProfileSet:
         """Scale the loads so that PV plants on half of the households cover the total consumption.
 
         Source: [CESDT23], 4.2: generation exceeds consumption if more than 50 % of the households
-        generate. Ours: the scaling, because our copy lacks the loads of figure 4. It fits the
-        loads to that result, so no amount that follows from them can test one of the paper's.
+        generate. Ours: reading this as daily totals, and the scaling, because our copy lacks the
+        loads of figure 4. It fits the loads to that result, so no amount that follows from them can
+        test one of the paper's.
         """
         factor = self.pv_wh.sum(axis=1).mean() / 2 / self.load_wh.sum(axis=1).mean()
         return replace(self, load_wh=np.rint(self.load_wh * factor).astype(np.int64))

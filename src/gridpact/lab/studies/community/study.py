@@ -69,8 +69,8 @@ LEAD = (
     "simulated members, each of which requests energy for 5 to 60 minutes at a time. The "
     "suggested price is our default, which drops the paper's term for energy. Costs are in "
     "percent of the cost of the same loads supplied by the grid alone.\n\nLoads are mean November "
-    "days of 16 households in New South Wales. We fitted their scale to a result of the paper: PV "
-    "plants on half of the households cover the total consumption. Generation is computed for "
+    "days of 16 households in New South Wales. We fitted their scale to our reading of a result: "
+    "PV plants on half of the households cover the day's consumption. Generation is computed for "
     "Sydney under a clear sky. Our copy of the paper lacks the table of its tariff and the "
     "figures of its loads and plants. All our costs and energies rest on the fitted loads, so "
     "they neither confirm nor refute the paper's amounts."
@@ -147,13 +147,15 @@ class CommunityResults:
                 f"{min(self.sizes)} homes, {noon_kwh[-1]:.2f} with {max(self.sizes)}",
                 f"over the whole day, neighbours supply {percent(few)} and {percent(many)} of the "
                 "demand of our fitted loads, which is equal within the variation between samples "
-                "of homes",
+                "of homes; these runs have one round an hour, without the paper's random "
+                "intervals, and rounding lowers the share of generators in the smallest community",
             ),
             Claim(
                 "random settlement intervals relieve the network",
                 "yes",
                 f"{describe_requests(requests)}; on the hour, all would request at once",
-                f"staggered hourly requests do better: {describe_requests(staggered)}",
+                "staggered hourly requests do better than our intervals: "
+                f"{describe_requests(staggered)}",
             ),
         ]
 

@@ -162,7 +162,8 @@ CLAIMS = (
                     lambda _: staggered_requests_by_minute(MINUTE_HOMES),
                 ),
                 chosen="the claim holds if hourly requests would all come on the hour, and not if "
-                "they would be staggered; the intervals are ours, and we simulate no network",
+                "they would be staggered; the intervals are ours, and we count simultaneous "
+                "requests instead of simulating a network",
             ),
             "untested, because our copy gives no distribution of the intervals",
         ),
@@ -365,6 +366,15 @@ CESDT23 = Paper(
         ),
         "The abstract does not say which customers save 60 %. In section 4.2, all homes together "
         "save 56.9 % if half of them generate.": "we take it for that case",
+        'Section 4.2 gives costs relative to an "original cost", which our copy does not define.': (
+            "we take the cost of the same loads from the grid alone"
+        ),
+        'Section 4.2 says that consumers pay 68.3 % if "over 30%" of the homes generate.': (
+            "we take it for 30 %"
+        ),
+        "Section 4.1 names a feed-in price, and section 4.2 says that some surplus is wasted.": (
+            "all unsold energy earns the feed-in price, except in one run that curtails it"
+        ),
     },
     shown=(
         ("Figure 5", "community", "usage"),
