@@ -25,7 +25,7 @@ TJ_PER_MWH = 0.0036
 
 @dataclass(frozen=True, slots=True)
 class CoalCurve:
-    """The power-energy-carbon curve of a thermal unit, with its correction factors.
+    """The coal consumption curve of a thermal unit, with its correction factors.
 
     Source: [SUN23], eq. (20)-(21) of section 4.2.1, in the form of [WANG22].
     """
@@ -95,7 +95,7 @@ class Factor:
 
 
 _AR5 = "[IPCC14], annex III, table A.III.2, median"
-_NO_STACK = f"{_AR5}; direct: 0, [SUN23], eq. (22)"
+_NO_STACK = f"{_AR5}; direct: 0, [SUN23], section 4.2.1"
 
 FACTORS: Mapping[str, Factor] = MappingProxyType(
     {

@@ -219,7 +219,7 @@ def dense_shares(shares: Iterable[SourceShares], sources: int, buses: int) -> Fl
     """Assemble the power from each source through each bus as a dense matrix, for small networks.
 
     Returns:
-        shape (B, G), MW: the matrix X of [SUN23].
+        shape (B, G), MW: the matrix X of `docs/reference/carbon.md`.
     """
     table = np.zeros((buses, sources))
     for part in shares:

@@ -1,9 +1,9 @@
 """The accuracy of the validators' own carbon results, by which EA-DPoS ranks them.
 
 Source: [SUN23], 3.2, "calculation accuracy C", which our copy does not define. Ours: the share of
-recent slots for which a validator's report matched the grid operator's allocation. As in the
-paper's double check, the grid operator's result alone is not trusted: a slot counts only when so
-many validators match it that at least one of them is correct.
+recent slots for which a validator's report matched the grid operator's allocation. The grid
+operator's result alone is not trusted: a slot counts only when so many validators match it that at
+least one of them is correct.
 """
 
 from __future__ import annotations

@@ -14,10 +14,11 @@ Stages of the double check, [SUN23], section 4.3:
 - CENTRE: the grid operator's data centre computes on unmasked data, and its result is accepted.
   Providers that disagree get a strike and split its cost and the correct providers' fees.
 
-Ours, where our copy is silent: if III agrees with both, a residual check of each decides. A
-provider that does not respond is replaced by the next, without fee or strike, and the grid operator
-then bears the cost of the CENTRE stage alone. If too few providers remain, the data centre
-computes; if it does not respond, the job ends as TIMED_OUT and no money moves.
+Ours, where our copy is silent: the fresh masks and the strike in AGAIN. If III agrees with both, a
+residual check of each decides. A provider that does not respond is replaced by the next, without
+fee or strike, and the grid operator then bears the cost of the CENTRE stage alone. If too few
+providers remain, the data centre computes; if it does not respond, the job ends as TIMED_OUT and no
+money moves.
 
 The RESIDUAL mode, also ours, hires one provider at a time and substitutes each result into the
 equations, so it needs no second provider. A wrong result earns a strike immediately.

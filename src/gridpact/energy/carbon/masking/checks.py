@@ -1,7 +1,7 @@
 """Verification of providers' results, by comparing two of them or by their residual.
 
-The double check of [SUN23] only tests whether two results agree, so it misses two providers that
-collude on a wrong result. The residual check substitutes the result into the equations. It costs
+The double check of [SUN23] tests whether two differently masked results agree after unmasking, so
+it relies on secret masks. Our residual check substitutes the result into the equations. It costs
 about as much as reading the result and needs only one provider.
 """
 

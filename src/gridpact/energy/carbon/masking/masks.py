@@ -11,8 +11,8 @@ The caller supplies randomness as a function that returns a given number of byte
 `secrets.token_bytes`; a seeded generator is for tests only.
 
 Source: [SUN23], section 4.1.2-4.1.3, eq. (10)-(19), reconstructed, as our copy lacks the formulas.
-Ours: the offset has full rank. The paper's "random vector" suggests a rank-one offset u v^T, which
-the provider can detect in B' and remove if L is sparse.
+Ours: the offset has full rank. The paper's "random vector" could also mean a rank-one offset
+u v^T, which the provider can detect in B' and remove if L is sparse.
 """
 
 from __future__ import annotations

@@ -52,11 +52,11 @@ class Rates:
     """Carbon flow rates of one snapshot, in t/h."""
 
     load: FloatArray
-    """Rate of all loads at each bus, shape (buses,). Source: [SUN23], eq. (37)."""
+    """Rate of all loads at each bus, shape (buses,). Source: [SUN23], 4.2.4."""
     branch: FloatArray
-    """Rate entering each branch, shape (branches,). Source: [SUN23], eq. (38)."""
+    """Rate entering each branch, shape (branches,). Source: [SUN23], 4.2.4."""
     loss: FloatArray
-    """Rate of each branch's loss, shape (branches,). Source: [SUN23], eq. (39)."""
+    """Rate of each branch's loss, shape (branches,). Source: [SUN23], 4.2.4."""
 
 
 def problem_of(flow: SolvedFlow, snapshot: int = 0) -> Problem:
@@ -66,7 +66,7 @@ def problem_of(flow: SolvedFlow, snapshot: int = 0) -> Problem:
         InputError: the flow is not a valid power flow solution; all snapshots are checked.
         TracingError: power circulates in a loop that no source feeds.
 
-    Source: [SUN23], eq. (6)-(8). Ours: the deviations documented at `carbon.trace`.
+    Source: [SUN23], 4.1.1. Ours: the deviations documented at `carbon.trace`.
     """
     check_flow(flow)
     network = flow.network

@@ -52,7 +52,7 @@ def price_masked(task: MaskedCurves) -> tuple[FloatArray, FloatArray]:
 
 
 def solve_clear(problem: Problem) -> FloatArray:
-    """Return each source's power through each node, (N, g), unmasked. Source: [SUN23], eq. (8)."""
+    """Return each source's power through each node, (N, g), unmasked. Source: [SUN23], 4.1.1."""
     solved: FloatArray = splu(problem.matrix).solve(problem.right)
     return solved
 

@@ -130,9 +130,10 @@ def _accuracy_claims(standings: Sequence[Standing]) -> list[Claim]:
     if not standings:
         return []
     wrong, correct = map(describe_standing, standings)
+    theirs = "yes, in the choice of supervisors"
     ours = f"with wrong results {wrong}; with correct ones {correct}"
     gap = "the definition of accuracy, its weight and the loss of a seat are ours"
-    return [Claim("parent chain: nodes are ranked by their carbon accuracy", "yes", ours, gap)]
+    return [Claim("parent chain: nodes are ranked by their carbon accuracy", theirs, ours, gap)]
 
 
 def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> list[Claim]:
@@ -142,7 +143,7 @@ def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> l
     return [
         Claim(
             "on a shared chain, every node executes the orders of all communities",
-            "a node's load grows with the number of nodes",
+            "every transaction needs the consensus of all nodes, which limits throughput",
             f"{last.one.work_ms:,.0f} ms per slot with {last.communities} communities, "
             f"{first.one.work_ms:,.0f} ms with one",
             "shape only: every community adds orders and a validator; the paper gives no numbers",
@@ -174,7 +175,8 @@ def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> l
         ),
         Claim(
             "UDP suits the collection of parameters better than TCP",
-            "no connection set-up, and a header of 8 bytes instead of 20",
+            "for sending to multiple nodes: no connection set-up, and a header of 8 bytes instead "
+            "of 20",
             f"a reading takes {udp.median_ms:.0f} ms and {udp.sent_bytes:,.0f} bytes over UDP, "
             f"and {tls.median_ms:.0f} ms and {tls.sent_bytes:,.0f} bytes over TLS",
             f"TLS and packet loss are our additions: at a loss rate of {percent(lossy.loss)}, "
@@ -279,8 +281,8 @@ def study_of(
     return Study(
         "chains",
         "One chain, or one for each community",
-        "Measurements of the reasons for which Sun et al. (2023), section 3.1, use a parent "
-        "chain with slave chains and collect parameters over UDP.",
+        "Sun et al. (2023), section 3.1, argue for a parent chain with slave chains, and for UDP. "
+        "We measure their reasons in a set-up of our own.",
         [_work_table(rounds), _orders_plot(rounds), _collecting_table(collected)],
         {
             "rounds": [

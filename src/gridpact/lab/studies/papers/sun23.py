@@ -114,12 +114,12 @@ CLAIMS = (
         "4.3, table 1",
         "loads and lines of the four-node system, real and virtual results",
         "not in our copy",
-        unknown("our copy mentions only two thermal units", "the system from the paper's source"),
+        unknown("our copy mentions only two thermal units", "the system of Wang et al."),
     ),
     PaperClaim(
         "4.3, table 1",
         "results from masked (virtual) data equal the true results",
-        "yes",
+        "implied, after unmasking; our copy lacks the table",
         by_construction(
             "our three kinds of masks are invertible, so the test measures only rounding errors",
             compare_with_control(
@@ -253,13 +253,13 @@ CLAIMS = (
     PaperClaim(
         "3.1",
         "altering a block requires altering almost all data of the network",
-        "yes, if the whole network stores the parent chain's blocks",
+        "yes, for a block of the parent chain, if the whole network stores it",
         not_simulated("it is an argument about anchors, and no study measures it"),
     ),
     PaperClaim(
         "3.1",
         "UDP suits data collection better than TCP, with a header of 8 bytes instead of 20",
-        "yes",
+        "yes, for sending information to multiple nodes",
         on_stand_in(
             from_numbers(
                 lambda studies: "{:.0f} instead of {:.0f} ms per reading".format(
@@ -323,21 +323,21 @@ SUN23 = Paper(
     lead="H. Sun, T. Li, C. Yang, Y. Zhang, J. Song, Z. Lei, G. Gong, Y. Liu: Research on carbon "
     "flow traceability system for distribution network based on blockchain and power flow "
     "calculation. Frontiers in Energy Research 11, 2023.\n\nTwo providers trace carbon from "
-    "masked data, and their answers are compared. Each community has its own chain, which is "
-    "anchored in a parent chain.",
+    "masked data, and their answers are compared. Low-voltage substations keep chains that are "
+    "anchored in a parent chain. In our study, communities stand in for them.",
     claims=CLAIMS,
     data={
         "four-node system": (
-            "the case of Wang et al., Science Technology and Engineering 22(12), 2022, which the "
-            "paper builds on; solved with PYPOWER"
+            "the case of Wang et al., Science Technology and Engineering 22(12), 2022, which "
+            "may differ from the paper's; solved with PYPOWER"
         ),
         "masks": "drawn with a fixed seed in this study, and at random otherwise",
         "chains": "1 to 64 communities with 100 orders each; message delay 10 ms",
     },
     readings={
         "Our copy describes a mask as a matrix and a random vector, but lacks the formulas.": (
-            "we use three kinds of matrices, and an offset for each source. The paper's vector is "
-            "needed: without it, two lazy providers can return the same wrong answer"
+            "we use three kinds of matrices, and an offset for each source. Our masks need the "
+            "offset: without it, two lazy providers can return the same wrong answer"
         ),
         "An answer is accepted if two providers agree on it.": (
             "we also check an answer against the equations, which needs only one provider"

@@ -1,6 +1,7 @@
 """Wrong answers from lazy or colluding providers, and the checks that detect them.
 
-The paper names no attacks. These fit its threat model of a provider that saves costs.
+The paper names no attacks. It assumes providers that save costs, and masks with a random vector.
+Our last two cases go beyond that: masks without an offset, and providers that know the masks.
 
 Source: [SUN23], section 4.3.
 """

@@ -1,4 +1,4 @@
-"""The study of masked tracing: the four-node case of [SUN23], section 4.3, and its double check."""
+"""The study of masked tracing: a four-node case, and the double check of [SUN23], section 4.3."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ SEED = 5
 LEAD = (
     "A simulation of section 4.3 of Sun et al. (2023): a provider traces carbon in a four-bus "
     "system from masked data, and a second provider checks it. The paper's numbers are in a "
-    "table that our copy lacks, so the data here are from the paper's own source, "
-    "Wang et al. (2022). The masks are our reconstruction, and we chose the wrong answers."
+    "table that our copy lacks, so the data here are from Wang et al. (2022), and may differ. "
+    "The masks are our reconstruction, and we chose the wrong answers."
 )
 
 
@@ -54,9 +54,9 @@ class MaskedResult:
     """A provider's masked results, and their error after unmasking."""
 
     coal: FloatArray
-    """Masked coal consumption of each unit, w' in the paper."""
+    """Masked coal consumption of each unit."""
     carbon: FloatArray
-    """Masked carbon intensity of each unit, e' in the paper."""
+    """Masked carbon intensity of each unit."""
     apart: float
     """Largest difference of the unmasked result and the real one, relative to the largest value."""
     apart_with_other_mask: float
@@ -165,7 +165,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
         [
             Claim(
                 "results from masked data equal the true results",
-                "yes",
+                "implied, after unmasking",
                 "they differ by at most "
                 f"{max(masked.apart for masked in results.masked.values()):.0e} of the largest "
                 "value, for each of three kinds of masks",
