@@ -24,7 +24,7 @@ def network_account(region: str) -> str:
 def leaves_room(tariff: SlotTariff | SlotPrices) -> bool:
     """Return whether the retail price exceeds the feed-in price plus the network fee.
 
-    Source: [XIONG23], settlement is valid for S < U < B - G.
+    Ours: the condition S < U < B - G, under which both parties gain in [XIONG23], (26)-(31).
     """
     return (
         tariff.feed_in_micro_per_kwh + tariff.network_fee_micro_per_kwh

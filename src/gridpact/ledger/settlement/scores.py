@@ -170,8 +170,8 @@ def is_default(contracted_wh: int, delivered_wh: int, rules: ScoreRules = PAPER_
 def _credit_micro(before_micro: int, volume: _Volume, total_wh: int, rules: ScoreRules) -> int:
     """Return a participant's contract fulfilment score W_a after a settlement round.
 
-    Source: [XIONG23], eq. (14)-(17). Ours: the upper limit is 100, which section 5.2 misprints as
-    zero; over-delivery is not a default.
+    Source: [XIONG23], eq. (14)-(17). Ours: the upper limit is 100, where our copy of section 5.2
+    reads zero; over-delivery is not a default.
     """
     contracted_wh = volume.contracted_wh
     if contracted_wh == 0:

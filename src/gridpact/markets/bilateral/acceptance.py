@@ -4,7 +4,7 @@ A binding offer is a public offer whose energy per slot and permitted buyers are
 accepts it with the most that it wants in each slot, and the overlap becomes a contract at the next
 barrier. The seller need not be online, and neither side sees the other's forecast.
 
-Ours: in [XIONG23] both parties sign the same terms.
+Ours: in [XIONG23] both parties negotiate the terms.
 """
 
 from __future__ import annotations

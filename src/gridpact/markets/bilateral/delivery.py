@@ -68,8 +68,8 @@ def split_register(split: Split, register_wh: int, wanted_wh: Mapping[int, int])
     >>> split_register(Split.PRO_RATA, 7, {0: 5, 1: 5})
     {0: 4, 1: 3}
 
-    Source: [XIONG23] meters each contract separately. Ours: one meter serves several contracts, so
-    its reading is split.
+    Source: [XIONG23], 4.3.1, settles one contract by its parties' actual energy. Ours: one meter
+    serves several contracts, so its reading is split.
     """
     trades = sorted(wanted_wh)
     parts = allocate_reading(ALLOCATIONS[split], register_wh, [wanted_wh[n] for n in trades])

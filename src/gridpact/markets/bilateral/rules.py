@@ -88,7 +88,7 @@ PAPER_RULES = msgspec.structs.replace(
 def price_band(tariff: SlotTariff | SlotPrices) -> range:
     """Return the prices at which both parties gain and a default causes the other a loss.
 
-    Source: [XIONG23], (26)-(31) hold for S < U < B - G.
+    Ours: the band S < U < B - G, derived from [XIONG23], (26)-(33).
     """
     highest = tariff.retail_micro_per_kwh - tariff.network_fee_micro_per_kwh
     return range(max(0, tariff.feed_in_micro_per_kwh + 1), highest)

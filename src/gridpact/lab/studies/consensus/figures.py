@@ -54,7 +54,7 @@ def total_scores(season: Season) -> dict[str, list[float]]:
 def credit_plots(
     complying: Sequence[float], defaulting: Sequence[float], season: Season
 ) -> list[Plot]:
-    """Draw the paper's figures 8 to 10: credit, certificates, and scores without participation."""
+    """Draw our version of figures 8 to 10: credit, certificates, scores without participation."""
     rounds = range(1, len(complying) + 1)
     certificates, scores = certificate_parts(season), total_scores(season)
     return [
@@ -154,8 +154,8 @@ def scenario_plots(scenarios: Sequence[Scenario]) -> list[Plot]:
         draw_lines(
             "time-saved",
             "Cumulative time saved, three leaders",
-            "One sample of round-trip times from U(10, 50) ms. The saving depends far more on the "
-            "leader's links than on anything that the scores measure.",
+            "One sample of round-trip times from U(10, 50) ms. The saving depends on the "
+            "leader's links.",
             (ROUND, "% of plain Raft's time"),
             saved,
         ),

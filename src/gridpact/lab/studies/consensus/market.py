@@ -38,7 +38,7 @@ RENEWABLE = GENERATORS[:10]
 STRONG_KWH = {"p01": 1000, "p02": 880, "p05": 890}
 """Mean daily volume of the participants that the paper names; the others draw from `WEAK_KWH`.
 
-The values are fitted: participant 1 is the heaviest on most days, as in the paper's table 4.
+The values are fitted: participant 1 is the heaviest on most days, as in the paper's section 5.2.1.
 """
 STRONG_LEFT = {"p01": 100, "p02": 96, "p05": 97}
 """Unused carbon allowances of participants 1, 2 and 5 in the last cycle, in tonnes."""

@@ -30,11 +30,12 @@ MULTIPLIED_RULES = msgspec.structs.replace(
 """The other reading of (32) and (33), in which the lost credit points multiply the loss."""
 
 LEAD = (
-    "A simulation of section 5.1 of Xiong et al. (2023): 15 generators and 15 consumers trade on "
-    "200 days, and on every second day participants 17 and 29 default. We know the paper's "
+    "A simulation after section 5.1 of Xiong et al. (2023): 15 generators and 15 consumers trade "
+    "on 200 days, and we let participants 17 and 29 default every second day. We know the paper's "
     "tables only from its text, which gives no volumes, so individual numbers cannot match. "
     "Our copy has also lost the brackets of (32) and (33). Unless a result says otherwise, we read "
-    "them as a fine of one yuan per lost credit point; the points may multiply the loss instead."
+    "them as a fine of one yuan per lost credit point; the points may multiply the loss instead. "
+    "We also measure cheating, which the paper leaves to later work (section 6)."
 )
 
 

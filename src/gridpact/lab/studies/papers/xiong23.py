@@ -203,7 +203,7 @@ CLAIMS = (
         "5.1, tables 1 and 2",
         "energy, price, income and credit of each of 30 participants",
         "not in our copy",
-        unknown("our copy lacks both tables", "a table of the same form, from random data"),
+        unknown("our copy lacks both tables", "our own table, from random data"),
     ),
     PaperClaim(
         "5.1, tables 1 and 2",
@@ -231,7 +231,7 @@ CLAIMS = (
         "the counterparty of a defaulting member is fully compensated",
         "yes",
         by_construction(
-            "damages are defined as the loss; only buyers default in this simulation",
+            "if only one party defaults, damages are defined as the loss; only buyers default here",
             from_numbers(
                 lambda studies: "{:.2f} yuan remain of a loss of {:.2f}".format(
                     *_get_losses(studies)
@@ -327,7 +327,7 @@ CLAIMS = (
         "not in our copy",
         unknown(
             "our copy lacks these tables, and gives no link delays",
-            "a table of the same form, from random data",
+            "our own table, from random data",
         ),
     ),
     PaperClaim(
@@ -366,8 +366,8 @@ CLAIMS = (
         "credit of a member that always complies rises from 0, with a dip at each decay",
         "a curve that our copy lacks",
         by_construction(
-            "the curve plots equations (14), (15) and (24), with 100 points in place of the "
-            "printed limit of 0",
+            "the curve plots equations (14), (15) and (24), with a limit of 100 points where our "
+            "copy reads 0",
             compare_with_control(
                 lambda studies: numbers(studies, "consensus", "numbers", "credit", "complying"),
                 _rises_with_dips,
@@ -446,7 +446,7 @@ CLAIMS = (
         "weights make companies generate and use more renewable energy",
         "yes",
         unknown(
-            "the paper simulates no investment or purchase decisions, so this cannot be tested"
+            "our copy has no model of investment or purchase decisions, so we cannot test this"
         ),
     ),
 )
@@ -461,14 +461,14 @@ XIONG23 = Paper(
     claims=CLAIMS,
     data={
         "volumes, prices, carbon positions": (
-            "random with seed 0, because our copy lacks tables 1 and 2. The mean volumes of "
-            "participants 1, 2 and 5 are fitted so that 1 is the heaviest on most days, as in "
-            "section 5.2.1"
+            "random with seed 0, because our copy lacks tables 1 and 2. The mean volumes and "
+            "carbon positions of participants 1, 2 and 5 are fitted so that these three win the "
+            "elections of section 5.2.1"
         ),
         "tariff": "0.40, 0.75 and 0.04 yuan/kWh, section 5.1",
         "link delays": (
-            "uniformly distributed; round trips of 16.5 to 43.5 ms are fitted to the saving in "
-            "section 5.2.3"
+            "ours, uniformly distributed: 0.2 to 1 ms one way in elections, and round trips of 10 "
+            "to 50 ms for the trends. Those of 16.5 to 43.5 ms are fitted to the saving in 5.2.3"
         ),
         "factors of the score": "section 5.2",
     },
@@ -496,12 +496,13 @@ XIONG23 = Paper(
             "Under both readings, two parties without credit pay nothing if both default"
         ),
         "Section 5.2.2 attributes the time saved to the participation score.": (
-            "our study agrees. With fixed delays, the members near the leader earn that score. An "
-            "unweighted commit quorum of 13 out of 30 saves about as much"
+            "so does our study, under our reading of (19). With our fixed delays, the members near "
+            "the leader earn that score. An unweighted commit quorum of 13 out of 30 saves about "
+            "as much, but needs 18 votes for an election"
         ),
         "Section 6 leaves malicious members to later work.": (
             "no verdict involves one. Outside that assumption, one Byzantine member can fork any "
-            "Raft; PBFT tolerates it"
+            "Raft; PBFT tolerates one with less than a third of the weight"
         ),
     },
     shown=(
