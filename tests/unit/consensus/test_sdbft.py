@@ -1,7 +1,7 @@
 """SDBFT in the simulator: exact message counts, leader rotation and tolerated faults.
 
-The tests use the same `World` that drives Raft. The last one shows the paper's gap: one Byzantine
-delegate of three forks the chain.
+The tests use the same `World` that drives Raft. The last one shows a gap of our reading: one
+Byzantine delegate of three forks the chain if the application accepts two blocks.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from gridpact.consensus.sdbft import (
 from gridpact.consensus.sdbft.messages import (
     Answer,
     Approval,
+    LeaderChange,
     Proposal,
     Publication,
     Question,
@@ -36,6 +37,7 @@ from gridpact.consensus.state_machine import (
     Propose,
     Received,
     Send,
+    SetTimer,
     TimerFired,
 )
 from gridpact.lab.simulator.clients import ClosedClients
@@ -190,7 +192,7 @@ def test_an_orphan_block_does_not_stop_the_chain() -> None:
     assert seen.by_host == {host.name: {1: b"good"} for host in world.hosts}
 
 
-@pytest.mark.parametrize(("judge_s", "changes"), [(4, 0), (12, 2)])
+@pytest.mark.parametrize(("judge_s", "changes"), [(4, 0), (12, 1), (25, 2)])
 def test_slow_validation_extends_the_timeout(judge_s: int, changes: int) -> None:
     """Delegates exclude their own validation time, and give each next leader more time."""
     world, seen = world_of(3)
@@ -271,8 +273,8 @@ def run_partitioned_leader() -> list[bytes]:
     world.run(world.now_us + 1)
     world.step(first, Propose(1, b"alone"))
     world.step(second, Overdue())
-    world.run(world.now_us + 10 * SECOND_US)
-    assert world.leader() is second
+    world.run(world.now_us + 15 * SECOND_US)  # its own timeout, and then that of the third
+    assert second.replica.may_propose
     world.step(second, Propose(1, b"together"))
     world.run(world.now_us + 60 * SECOND_US)
     return checker.payloads
@@ -311,6 +313,44 @@ def signatures(signers: str, approval: Approval) -> list[tuple[str, bytes]]:
     return [(name, FRAMINGS[name].signature(approval, "a")) for name in signers]
 
 
+def test_only_a_majority_of_requests_changes_the_leader() -> None:
+    replica = delegate("c")
+    for turn in (0, 0, 7):
+        deliver(replica, "b", LeaderChange(1, turn))
+    assert replica.turn == 0
+    deliver(replica, "a", LeaderChange(1, 3))
+    assert replica.turn == 4
+
+
+def test_a_lone_dissenter_stays_in_its_turn_and_repeats_its_request() -> None:
+    replica = delegate("b")
+    replica.step(Overdue(), 1)
+    for _ in range(2):
+        effects = replica.step(TimerFired("patience"), 2)
+        assert [effect.peer for effect in effects if isinstance(effect, Send)] == ["a", "c"]
+        assert [effect.timer for effect in effects if isinstance(effect, SetTimer)] == ["patience"]
+        assert (replica.turn, replica.may_propose) == (0, False)
+
+
+def test_a_repeated_request_for_an_earlier_turn_starts_the_timer() -> None:
+    """Its sender missed the leader change, and needs a further request to follow."""
+    replica = delegate("c")
+    deliver(replica, "a", LeaderChange(1, 0))
+    replica.step(TimerFired("patience"), 2)
+    assert replica.turn == 1
+    assert deliver(replica, "b", LeaderChange(1, 0)) == []
+    assert deliver(replica, "b", LeaderChange(1, 0)) == [SetTimer("patience", 2_000)]
+
+
+def test_requests_do_not_outlast_a_commit() -> None:
+    replica = delegate("c")
+    deliver(replica, "b", LeaderChange(1, 7))
+    approval = Approval(1, 0, sha256(b"one").digest(), b"block")
+    deliver(replica, "a", Answer(1, 0, b"one", b"block", signatures("ab", approval)))
+    deliver(replica, "a", LeaderChange(2, 1))
+    assert (replica.height, replica.turn) == (1, 1)
+
+
 def test_a_late_commit_discards_the_next_turns_proposal() -> None:
     """A delegate that has moved on to the next leader resumes from the commit."""
     replica = delegate("c")
@@ -339,7 +379,7 @@ def test_a_proposal_that_overtakes_a_commit_is_requested_again() -> None:
 
 
 def test_one_byzantine_delegate_of_three_forks_the_chain() -> None:
-    """The paper's gap: two majorities may share only the Byzantine delegate."""
+    """Two majorities may share only the Byzantine delegate, and both of its blocks are valid."""
     decided = {}
     for name, payload in (("b", b"one"), ("c", b"other")):
         approval = Approval(1, 0, sha256(payload).digest(), b"block")

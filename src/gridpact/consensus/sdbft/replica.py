@@ -1,6 +1,6 @@
 """An SDBFT delegate in the `paper` profile. `PROTOCOL.md` has its transitions and known gaps.
 
-Source: [AEPS22], section 2.2. Additions are marked `ours:`.
+This is our reading of [AEPS22], sections 2.2 and 3.3. Additions are marked `ours:`.
 """
 
 from __future__ import annotations
@@ -108,6 +108,10 @@ class SdbftReplica:
         """Persist token and signature of the leader's own approval, until it is durable."""
         self._waits = False
         """Whether the `PATIENCE` timer is running."""
+        self._change_requests: dict[str, int] = {}
+        """The latest turn that each delegate has asked to leave since the last commit."""
+        self._stragglers: set[str] = set()
+        """Peers that have asked to leave an earlier turn since this one began."""
         self._changes = 0
         """Number of leader changes since the last commit.
 
@@ -214,7 +218,7 @@ class SdbftReplica:
             self._effects.append(SetTimer(PATIENCE, delay_ms))
 
     def _on_timer(self) -> None:
-        """Change the leader because no block was committed in time. Source: step 5.
+        """Request a leader change because no block was committed in time. Source: step 5.
 
         Ours: the timeout is extended while the local application is still validating. That happens
         once per turn, because validating a block whose predecessors never arrive would never
@@ -225,7 +229,7 @@ class SdbftReplica:
             self._excused = self.turn
             self._wait()
         else:
-            self._change_leader()
+            self._request_leader_change()
 
     # Normal case
 
@@ -249,7 +253,7 @@ class SdbftReplica:
             return
         self._validation_token = 0
         if not subject:
-            self._change_leader()
+            self._request_leader_change()
             return
         digest = sha256(self.proposal).digest()
         self._approval = Approval(self.height + 1, self.turn, digest, subject)
@@ -327,6 +331,7 @@ class SdbftReplica:
         self._persist(decided)
         self.decided.append(decided)
         self.height, self._changes = decided.height, 0
+        self._change_requests.clear()
         self._deliver(decided)
         self._begin_turn(turn + 1)
 
@@ -337,11 +342,42 @@ class SdbftReplica:
 
     # Leader change
 
-    def _change_leader(self) -> None:
-        """Change the leader after an invalid or missing block. Source: step 5."""
-        self._changes += 1
+    def _request_leader_change(self) -> None:
+        """Request the next leader after an invalid or missing block. Source: step 5."""
         self._send_all(LeaderChange(self.height + 1, self.turn))
-        self._begin_turn(self.turn + 1)
+        self._wait()  # ours: the request may be lost, so each timeout repeats it
+        self._count_request(self.name, self.turn)
+
+    def _on_leader_change(self, peer: str, message: LeaderChange, _data: bytes) -> None:
+        """Check a peer's request for the next leader. Source: section 3.3, case 2.
+
+        Ours: our copy does not describe the check. A delegate seconds the request only if it
+        rejects the block too, or if its own timer expires.
+        """
+        if not self._is_next(peer, message):
+            return
+        if message.turn < self.turn and peer not in self._stragglers:
+            # One such request may have crossed the others'. A second shows that its sender missed
+            # them, and needs this delegate's next request to follow.
+            self._stragglers.add(peer)
+        else:
+            self._wait()
+        self._count_request(peer, message.turn)
+
+    def _count_request(self, delegate: str, turn: int) -> None:
+        """Leave every turn that a quorum has asked to leave.
+
+        Ours: the sender waits for that quorum too. Otherwise it could lead the next turn while
+        the others commit this one. A request for a later turn counts for all earlier ones.
+        """
+        requests = self._change_requests
+        requests[delegate] = max(turn, requests.get(delegate, turn))
+        abandoned = sorted(requests.values(), reverse=True)
+        for count, latest in enumerate(abandoned, start=1):
+            if latest >= self.turn and self.enough(count, len(self.delegates)):
+                self._changes += 1
+                self._begin_turn(latest + 1)
+                return
 
     def _begin_turn(self, turn: int) -> None:
         """Enter a turn and reset the per-turn state.
@@ -351,17 +387,12 @@ class SdbftReplica:
         """
         self.turn, self.proposal, self._validation_token = turn, b"", 0
         self._approval, self._approvals, self._pending_approval = None, {}, (0, b"")
+        self._stragglers.clear()
         if self._waits:
             self._waits = False
             self._effects.append(CancelTimer(PATIENCE))
 
-    def _on_leader_change(self, peer: str, message: LeaderChange, _data: bytes) -> None:
-        """Follow a peer's call for the next leader. Source: step 5."""
-        if self._is_next(peer, message) and message.turn >= self.turn:
-            self._changes += 1
-            self._begin_turn(message.turn + 1)
-
-    # Catch-up, which the paper does not have
+    # Catch-up, which our copy of the paper does not mention
 
     def _ask_all(self) -> None:
         """Request the next block from all peers, and schedule a retry.
@@ -416,6 +447,7 @@ class SdbftReplica:
             return
         self._take_base(Base(message.turn, message.height, message.data))
         self.height = message.height
+        self._change_requests.clear()
         self._effects.append(Restore(message.height, message.data))
         self._begin_turn(message.turn + 1)
         self._send(peer, Question(self.height + 1, self.turn))

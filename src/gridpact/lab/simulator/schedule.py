@@ -100,7 +100,12 @@ TRAITS[SEATS_NAME] = Traits(
 TRAITS[KEYS_NAME] = replace(TRAITS[SEATS_NAME], newcomers=(0, 0, 1, 2))
 TRAITS[AGENTS_NAME] = replace(TRAITS[IMPROVED_NAME], compact_every=Traits().compact_every)
 TRAITS[DPOS_NAME] = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS, forks_late=True)
-PAPER_SDBFT = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS)
+PAPER_TRAITS = {
+    # [AEPS22], section 2.2, assumes synchrony.
+    SDBFT_NAME: Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS, forks_late=True),
+    SCORE_NAME: Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS),
+}
+"""Parameters of the profiles `paper` that differ from those of `hardened`."""
 
 
 SEAT_ENGINES = ("raft", "weighted-raft", *TOLERATES_BYZANTINE)
@@ -119,8 +124,8 @@ def _with_seats(traits: Traits) -> Traits:
 
 def traits_of(protocol: str, profile: Profile) -> Traits:
     """Return the simulation parameters of a protocol in a profile."""
-    is_other = protocol in {SDBFT_NAME, SCORE_NAME} and profile is Profile.PAPER
-    return PAPER_SDBFT if is_other else TRAITS[protocol]
+    is_other = protocol in PAPER_TRAITS and profile is Profile.PAPER
+    return PAPER_TRAITS[protocol] if is_other else TRAITS[protocol]
 
 
 LATE = frozenset(

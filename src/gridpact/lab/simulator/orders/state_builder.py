@@ -84,11 +84,12 @@ class Scene:
     def leave(self, *indices: int) -> None:
         """Fire timeouts until the replicas have left their view; drop their catch-up requests."""
         terms = {index: self._term(index) for index in indices}
+        requests = {"Blame", "Blames", "LeaderChange"}
         while any(self._term(index) == term for index, term in terms.items()):
             for index in indices:
                 self.give(index, TimerFired(PATIENCE))
             self.lose(lambda kind, _: kind == "Question")
-            self.deliver(lambda kind, index: kind in {"Blame", "Blames"} and index in indices)
+            self.deliver(lambda kind, index: kind in requests and index in indices)
 
     def wait(self, units: int) -> None:
         """Advance time by `units`, with every message taking its maximum delay."""
