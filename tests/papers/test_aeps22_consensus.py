@@ -23,7 +23,14 @@ from gridpact.lab.studies.byzantine.alterations import (
     with_moved_money,
     with_wasted_surplus,
 )
-from gridpact.lab.studies.byzantine.clearing import ACCEPTED, MISSING, Market, Result, market_of
+from gridpact.lab.studies.byzantine.clearing import (
+    ACCEPTED,
+    DIFFERS,
+    MISSING,
+    Market,
+    Result,
+    market_of,
+)
 from gridpact.lab.studies.byzantine.ledger import Hour, Submission, clear_hour, grind_proof
 from gridpact.lab.studies.byzantine.messages import PROTOCOLS, decide_block
 from gridpact.lab.studies.byzantine.rounds import (
@@ -63,14 +70,13 @@ def test_a_silent_follower_does_not_block_a_commit(
     assert (played.leaders, played.decided) == (("mg2",), encode(right))
 
 
-def test_a_follower_that_calls_for_the_next_leader_stops_the_paper_s_profile_only(
-    market: Market, right: Result
+@both_profiles
+def test_a_follower_that_calls_for_the_next_leader_does_not_block_a_commit(
+    market: Market, right: Result, profile: str
 ) -> None:
-    """Our copy does not say how such a request is checked, so `paper` obeys every one."""
-    case = Case("refuses", refusing="mg3")
-    stopped, decided = (simulate_round(market, profile, case) for profile in (PAPER, HARDENED))
-    assert stopped.verdicts == decided.verdicts == {"mg3": REFUSED, "mg4": ACCEPTED}
-    assert stopped.decided == b""
+    """The others check its request before they follow it. Source: section 3.3."""
+    decided = simulate_round(market, profile, Case("refuses", refusing="mg3"))
+    assert decided.verdicts == {"mg3": REFUSED, "mg4": ACCEPTED}
     assert (decided.leaders, decided.decided) == (("mg2",), encode(right))
 
 
@@ -136,22 +142,17 @@ def test_delegates_reject_duplicate_and_forged_bids(market: Market, right: Resul
 # Omitted bids
 
 
-@pytest.mark.parametrize(
-    ("left_out", "profiles"), [("mg1", [PAPER, HARDENED]), ("mg3", [HARDENED])]
-)
+@both_profiles
+@pytest.mark.parametrize("left_out", ["mg1", "mg3"])
 def test_bids_that_only_the_leader_knows_can_be_left_out(
-    market: Market, left_out: str, profiles: list[str]
+    market: Market, profile: str, left_out: str
 ) -> None:
     """In the paper, bids go only to the leader. Nobody notices that the bid of microgrid 1 is
-    missing, and only microgrid 3 notices its own. Its rejection changes the leader in the paper's
-    profile and is outvoted in the hardened one.
+    missing, and only microgrid 3 notices its own. Under our rules, its rejection is outvoted.
     """
     forged = market.solve(left_out)
-    for profile in PROFILES:
-        played = simulate_round(
-            market, profile, Case("left out", forged=forged, bids_with_leader=True)
-        )
-        assert (played.decided == encode(forged)) == (profile in profiles)
+    played = simulate_round(market, profile, Case("left out", forged=forged, bids_with_leader=True))
+    assert (played.leaders, played.decided) == (("mg2",), encode(forged))
 
 
 @both_profiles
@@ -175,7 +176,7 @@ def test_leaving_out_its_rival_gains_a_leader_nothing(market: Market, right: Res
 def test_a_leader_can_choose_among_plans_of_the_same_cost(
     market: Market, right: Result, profile: str
 ) -> None:
-    """The paper says that nobody can alter a result, but the leader can choose the first-hour part
+    """Our followers accept any optimal plan, so the leader can choose the first-hour part
     of equal-cost plans, by which that hour is settled. It gains 47 USD in this hour through a
     better price than its rival's, the daily cost is unchanged, and every delegate signs.
     """
@@ -190,12 +191,23 @@ def test_a_leader_can_choose_among_plans_of_the_same_cost(
     assert gains(right, chosen) == pytest.approx(gains(right, right), abs=1e-6)
 
 
-def test_an_equivocating_leader_of_three_forks_the_paper_s_profile(
+@both_profiles
+def test_followers_that_solve_again_reject_chosen_plans(
+    market: Market, right: Result, profile: str
+) -> None:
+    chosen = with_chosen_plans(market, right, "mg2")
+    played = simulate_round(market, profile, Case("chooses", forged=chosen, solves_again=True))
+    assert played.verdicts == {"mg3": DIFFERS, "mg4": DIFFERS}
+    assert (played.leaders, played.decided) == (("mg2", "mg3"), encode(right))
+
+
+def test_an_equivocating_leader_forks_only_followers_that_accept_both_results(
     market: Market, right: Result
 ) -> None:
-    """Section 2.2 allows a malicious minority. Each of the two results is valid on its own."""
+    """Each of the two results is optimal, but only one equals a follower's own solution."""
     chosen = with_chosen_plans(market, right, "mg2")
     assert count_committed_results(PAPER, right, chosen) == 2
+    assert count_committed_results(PAPER, right, chosen, market.solve_and_compare) == 1
     assert count_committed_results(HARDENED, right, chosen) == 1
 
 
@@ -250,7 +262,9 @@ def test_messages_follow_the_formulas(protocol: str, delegates: int) -> None:
     )
 
 
-def test_fewer_messages_save_hardly_any_time(market: Market, right: Result) -> None:
+def test_fewer_messages_save_hardly_any_time_among_four_delegates(
+    market: Market, right: Result
+) -> None:
     """The paper expects SDBFT to be faster than PBFT. Both wait for three messages of 10 ms; the
     hardened profile waits for twice delta, 100 ms, in place of one of them.
     """

@@ -104,7 +104,8 @@ def test_green_attribute_brings_more_trade() -> None:
     assert bargain.traded_kwh < bargain_of(clear_window(day())).traded_kwh
 
 
-def test_calibrated_feed_in_gives_the_printed_gain() -> None:
+def test_the_fitted_feed_in_price_still_fits() -> None:
+    """The study calls this price fitted to the paper's gain. The match is no evidence."""
     gains = bargain_of(clear_window(with_feed_in(day(), CALIBRATED_MICRO))).gains
     assert gains == pytest.approx([2133.0] * 4, abs=0.1)
 

@@ -41,10 +41,12 @@ CALLING_FOLLOWER = f"1: follower {RIVAL} rejects every result and requests a lea
 DEAD_LEADER = f"2: leader {LEADER} has crashed"
 MOVED_MONEY = f"2: leader {LEADER} diverts {PERCENT} % of {RIVAL}'s payments to itself"
 CHOSEN_PLANS = f"ours: leader {LEADER} chooses among plans of equal cost"
+SOLVED_AGAIN = f"{CHOSEN_PLANS}, but followers solve again and compare"
 
 
 def simulate_rounds(market: Market, correct: Result) -> list[Round]:
     """Simulate one round of each case in both profiles."""
+    chosen = with_chosen_plans(market, correct, LEADER)
     cases = (
         Case(HONEST),
         Case(DEAD_FOLLOWER, dead=RIVAL),
@@ -52,7 +54,8 @@ def simulate_rounds(market: Market, correct: Result) -> list[Round]:
         Case(CALLING_FOLLOWER, refusing=RIVAL),
         Case(DEAD_LEADER, dead=LEADER),
         Case(MOVED_MONEY, forged=with_moved_money(correct, LEADER, RIVAL, PERCENT)),
-        Case(CHOSEN_PLANS, forged=with_chosen_plans(market, correct, LEADER)),
+        Case(CHOSEN_PLANS, forged=chosen),
+        Case(SOLVED_AGAIN, forged=chosen, solves_again=True),
     )
     return [simulate_round(market, profile, case) for case in cases for profile in PROFILES]
 

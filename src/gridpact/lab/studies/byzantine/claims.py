@@ -9,6 +9,7 @@ from gridpact.lab.studies.byzantine.cases import (
     DEAD_FOLLOWER,
     DEAD_LEADER,
     MOVED_MONEY,
+    SOLVED_AGAIN,
     Choice,
 )
 from gridpact.lab.studies.byzantine.messages import Block
@@ -43,12 +44,19 @@ def describe_latency(result: Round) -> str:
     return f"committed in {format_ms(result.took_ms)}"
 
 
-def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Choice) -> list[Claim]:
+def _list_verdicts(result: Round) -> str:
+    return ", ".join(sorted(set(result.verdicts.values())))
+
+
+def case_claims(
+    rounds: Sequence[Round], decided: Mapping[str, int], solved_again: int, choice: Choice
+) -> list[Claim]:
     """Compare our results with the paper's cases of a crashed and a cheating delegate (3.3).
 
     Args:
         decided: for each profile, the number of different results that are committed when the
             leader equivocates.
+        solved_again: that number in the profile `paper`, if followers solve again and compare.
     """
     by_case = {(result.what, result.profile): result for result in rounds}
 
@@ -58,7 +66,6 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
         )
 
     moved = by_case[MOVED_MONEY, PAPER]
-    verdicts = ", ".join(sorted(set(moved.verdicts.values())))
     before, after = choice.prices
     return [
         Claim(
@@ -71,13 +78,13 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
             "case 1, with the follower always requesting a leader change",
             "the others check the request first; our copy does not say how",
             ours(CALLING_FOLLOWER),
-            "one request changes the leader in the paper's profile; the hardened profile needs "
-            "more requests than there can be Byzantine delegates",
+            "the check is ours: a majority must request the change",
         ),
         Claim(
             "case 2: the leader lowers its rival's price and raises its own",
             "rejected; the next leader solves again",
-            f"rejected ({verdicts}), {moved.leaders[-1]} solves again; {ours(MOVED_MONEY)}",
+            f"rejected ({_list_verdicts(moved)}), {moved.leaders[-1]} solves again; "
+            + ours(MOVED_MONEY),
             "none",
         ),
         Claim(
@@ -90,18 +97,20 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
             "no delegate can alter a result",
             "yes",
             f"{LEADER} gets {after[LEADER]:.3f} instead of {before[LEADER]:.3f} USD/kWh in the "
-            f"first hour, and {RIVAL} gets {after[RIVAL]:.3f} instead of {before[RIVAL]:.3f}; all "
-            "delegates sign",
-            "a leader can choose among plans of equal cost; only the first hour is paid, so it "
-            "keeps the difference",
+            f"first hour, and {RIVAL} gets {after[RIVAL]:.3f} instead of {before[RIVAL]:.3f}, if "
+            "followers accept any optimal plan; the verdict of followers that solve again is: "
+            + _list_verdicts(by_case[SOLVED_AGAIN, PAPER]),
+            "accepting any optimal plan is our rule, so this is a limit of gridpact; our copy "
+            "does not say how followers verify a result",
         ),
         Claim(
             "Byzantine faults that three delegates tolerate",
             "1",
             "results that an equivocating leader gets committed at one height: "
-            + ", ".join(f"{profile} {results}" for profile, results in decided.items()),
-            "0 in the paper's profile, since two majorities may share only the Byzantine delegate; "
-            "1 in the hardened one, which waits until both results are seen",
+            + ", ".join(f"{profile} {results}" for profile, results in decided.items())
+            + f" if followers accept any optimal plan; {PAPER} {solved_again} if they solve again",
+            "both checks are our readings, and our copy lacks the paper's proof; a leader that "
+            "shows the followers different bids is untested",
         ),
     ]
 
@@ -122,8 +131,8 @@ def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
             "messages per block in SDBFT and PBFT",
             "O(K) and O(K\N{SUPERSCRIPT TWO})",
             compare(many, lambda block: block.messages),
-            "only the paper's profile is linear, with 3 (n - 1), and an equivocating leader forks "
-            "it; the hardened profile sends 4 n (n - 1), twice as many as PBFT",
+            "none: the profile paper sends 3 (n - 1), because we built it so; our hardened "
+            "profile sends 4 n (n - 1), twice as many as PBFT",
         ),
         Claim(
             "fewer messages make clearing faster",
@@ -131,8 +140,8 @@ def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
             "; ".join(
                 f"{compare(size, lambda block: block.took_ms)}{SPACE}ms" for size in (few, many)
             ),
-            "the hardened profile is slower than PBFT, because it waits for conflicting results. "
-            "The paper's profile and PBFT both wait for three sequential messages, and our links "
-            "have unlimited bandwidth",
+            "the profile paper and PBFT both wait for three sequential messages, and our links "
+            "have unlimited bandwidth; our hardened profile is slower than both, because it "
+            "waits for conflicting results",
         ),
     ]

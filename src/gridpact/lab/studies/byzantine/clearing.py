@@ -1,6 +1,7 @@
 """Clearing among delegates: the leader solves it, and the others verify it in integers.
 
-Source: [AEPS22], sections 2.2 and 3.3. Ours: proofs in place of solving again.
+Source: [AEPS22], sections 2.2 and 3.3. Our copy does not say how the others verify a result.
+Ours: they check a proof, which any optimal plan passes. The other reading is to solve again.
 """
 
 from __future__ import annotations
@@ -8,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from gridpact.core.codec import CodecError, Name, Wire, decode
+from gridpact.core.codec import CodecError, Name, Wire, decode, encode
 from gridpact.core.model import Certificate, MicrogridBid, MicrogridTerms
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, ClearingVerdict, verify
 from gridpact.markets.microgrid.io.window import MicrogridWindow
@@ -16,6 +17,7 @@ from gridpact.markets.microgrid.solver.proposal import propose
 
 ACCEPTED = "accepted"
 MISSING = "a bid is missing"
+DIFFERS = "differs from its own solution"
 
 
 class Result(Wire, frozen=True):
@@ -57,6 +59,10 @@ class Market:
         weights = [1] * len(result.bids)
         verdict = verify(self.terms, result.bids, weights, result.certificate, GAP_PPB_DEFAULT)
         return format_verdict(verdict)
+
+    def solve_and_compare(self, data: bytes) -> str:
+        """Validate a result by solving all bids again; return `ACCEPTED` if the bytes are equal."""
+        return ACCEPTED if data == encode(self.solve()) else DIFFERS
 
 
 def format_verdict(verdict: ClearingVerdict) -> str:

@@ -21,7 +21,7 @@ MESSAGE_STYLES: dict[type, tuple[str, str]] = {
     LeaderChange: ("request for a leader change", "b"),
     Publication: ("majority certificate", "d"),
 }
-"""Legend label and colour of each message type of the paper's profile."""
+"""Legend label and colour of each message type of the profile `paper`."""
 _read_frame = msgspec.msgpack.Decoder(Frame).decode
 _read_message = msgspec.msgpack.Decoder(SdbftMessage).decode
 
@@ -46,7 +46,7 @@ def block_plots(blocks: Sequence[Block]) -> list[Plot]:
         draw_lines(
             "messages",
             "Messages per block",
-            "In the paper's profile, delegates exchange messages only with the leader, so the "
+            "In the profile paper, delegates exchange messages only with the leader, so the "
             "message count grows linearly. In the other two protocols, every delegate sends its "
             "votes to all others.",
             ("delegates", "messages per block"),
@@ -66,7 +66,7 @@ def block_plots(blocks: Sequence[Block]) -> list[Plot]:
 
 
 def round_plot(result: Round) -> Plot:
-    """Draw every message of a round in the paper's profile. Source: [AEPS22], figure 5."""
+    """Draw every message of a round in the profile `paper`. Source: [AEPS22], figure 5."""
     sent: dict[type, list[tuple[float | None, str | None]]] = {kind: [] for kind in MESSAGE_STYLES}
     for message in result.sent:
         departure = (message.at_ms, message.sender)
@@ -79,7 +79,7 @@ def round_plot(result: Round) -> Plot:
     return draw_lines(
         "round",
         "A leader that alters prices is replaced",
-        f"SDBFT in the paper's profile. {result.leaders[0]} proposes a result that pays its rival "
+        f"SDBFT in the profile paper. {result.leaders[0]} proposes a result that pays its rival "
         f"less. Both other delegates request a leader change, {result.leaders[-1]} solves the "
         "clearing again, and its result is signed. Each line is a message from its sender to its "
         "receiver.",

@@ -5,7 +5,7 @@ Source: [AEPS22], section 3.3 and figure 5: microgrids 2 to 4 are delegates, mic
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from math import inf
 
@@ -53,6 +53,8 @@ class Case:
     """Whether bids go only to the leader, as in the paper. Otherwise every delegate knows all
     bids, as on a ledger.
     """
+    solves_again: bool = False
+    """Whether followers solve all bids again and compare bytes, instead of checking a proof."""
     unverified: bool = False
     """Whether delegates sign any result without verifying it."""
     no_timeouts: bool = False
@@ -149,8 +151,11 @@ class _RoundSimulation:
         """Validate a proposal for a delegate's application; see `World.validate`."""
         if self._case.unverified or data == self._proposed.get(host.name):
             return sha256(data)  # a Byzantine leader votes for its own result too
-        verdict = REFUSED
-        if host.name != self._case.refusing:
+        if host.name == self._case.refusing:
+            verdict = REFUSED
+        elif self._case.solves_again:
+            verdict = self._market.solve_and_compare(data)
+        else:
             known = [host.name] if self._case.bids_with_leader else list(self._market.bids)
             verdict = self._market.validate(data, known)
         if len(self._proposed) == 1:
@@ -175,7 +180,12 @@ class _RoundSimulation:
         )
 
 
-def count_committed_results(profile: str, for_rival: Result, for_buyer: Result) -> int:
+def count_committed_results(
+    profile: str,
+    for_rival: Result,
+    for_buyer: Result,
+    validate: Callable[[bytes], str] = lambda _: ACCEPTED,
+) -> int:
     """Count the different results that honest delegates commit when the leader equivocates.
 
     The leader runs as two twins with the same key. Each twin is connected to only one honest
@@ -184,8 +194,12 @@ def count_committed_results(profile: str, for_rival: Result, for_buyer: Result) 
     Args:
         for_rival: a correct result, sent to `RIVAL`.
         for_buyer: a different correct result, sent to `BUYER`.
+        validate: the honest delegates' check. By default both results pass, as with a proof.
     """
     world = world_of(PROFILES[profile], dict.fromkeys(DELEGATES, 1), twins=[LEADER])
+    world.validate = lambda host, data: (
+        sha256(data) if host.name == LEADER or validate(data) == ACCEPTED else b""
+    )
     begin(world)
     first, rival, buyer, twin = world.hosts
     for here, there in ((first, buyer), (twin, rival), (first, twin)):

@@ -20,7 +20,13 @@ from gridpact.lab.studies.byzantine.claims import case_claims, cost_claims
 from gridpact.lab.studies.byzantine.clearing import market_of
 from gridpact.lab.studies.byzantine.figures import block_plots, round_plot
 from gridpact.lab.studies.byzantine.messages import PROTOCOLS, SIZES, decide_block
-from gridpact.lab.studies.byzantine.rounds import LEADER, PROFILES, Round, count_committed_results
+from gridpact.lab.studies.byzantine.rounds import (
+    LEADER,
+    PAPER,
+    PROFILES,
+    Round,
+    count_committed_results,
+)
 from gridpact.lab.studies.byzantine.tables import (
     alteration_table,
     attack_table,
@@ -44,7 +50,8 @@ LEAD = (
     "own clearing, tested with real replicas on a simulated network. Leaders solve the stand-in "
     "day of the microgrid study, and the other delegates verify the result in integers. mg2, mg3 "
     "and mg4 are delegates, mg1 is not; mg2 and mg3 sell, and mg2 is the first leader. SDBFT has "
-    "two profiles: paper follows the text, and validators run hardened."
+    "two profiles: paper is our reading of the text, which lacks the protocol's steps in our copy, "
+    "and validators run hardened."
 )
 
 
@@ -63,6 +70,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     step()
     chosen = with_chosen_plans(market, correct, LEADER)
     decided = {profile: count_committed_results(profile, correct, chosen) for profile in PROFILES}
+    solved_again = count_committed_results(PAPER, correct, chosen, market.solve_and_compare)
     choice, ledgers = choose_plans(market, correct), clear_on_ledgers(market, correct)
     step()
     blocks = []
@@ -109,7 +117,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
                 {"lie": attack, "raft": raft[attack], "pbft": pbft[attack]} for attack in raft
             ],
         },
-        case_claims(rounds, decided, choice) + cost_claims(blocks),
+        case_claims(rounds, decided, solved_again, choice) + cost_claims(blocks),
     )
 
 

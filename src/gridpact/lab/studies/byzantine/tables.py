@@ -66,8 +66,8 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
         rows,
         "Change of each microgrid's daily gain against the correct result, in USD. On a ledger, "
         "delegates know all bids and reject each of these results. In the paper, bids go only to "
-        "the leader, so a delegate notices only the omission of its own bid. Its rejection "
-        "changes the leader in the paper's profile and is outvoted in the hardened one.",
+        "the leader, so a delegate notices only the omission of its own bid. Under our check "
+        "of requests for a new leader, its rejection is outvoted. The paper's check may differ.",
     )
 
 
@@ -86,6 +86,7 @@ def choice_table(choice: Choice) -> Table:
             )
             for name in before
         ],
+        "Our followers accept any optimal plan, so this is a limit of gridpact. "
         "Several plans can have the same cost. Only the first hour of a clearing is executed and "
         f"paid, and storage can shift costs between that hour and later ones. {LEADER} picks the "
         "plan with the lowest first-hour cost for itself, and the plan with the highest for each "
@@ -140,7 +141,7 @@ def block_table(blocks: Sequence[Block], size: int) -> Table:
 
 
 def _hardened_cost(blocks: Sequence[Block]) -> str:
-    """Describe the cost of the hardened profile relative to PBFT and the paper's profile."""
+    """Describe the cost of the hardened profile relative to PBFT and the profile `paper`."""
     by_size = {(block.protocol, block.delegates): block for block in blocks}
     few, some, *_, many = sorted({block.delegates for block in blocks})
     paper, pbft, hardened = (by_size[protocol, many] for protocol in PROTOCOLS)
@@ -148,13 +149,13 @@ def _hardened_cost(blocks: Sequence[Block]) -> str:
     later_ms = small.took_ms - by_size[paper.protocol, few].took_ms
     return (
         f"It sends {hardened.messages / pbft.messages:g} times as many messages as PBFT with the "
-        f"same number of delegates, and commits {later_ms:.0f} ms later than the paper's profile. "
+        f"same number of delegates, and commits {later_ms:.0f} ms later than the profile paper. "
         f"To tolerate one Byzantine fault, it needs {few} delegates and {small.messages} "
         f"messages, whereas PBFT needs {some} and {small_pbft.messages}. Traffic grows fastest, "
         f"because every delegate forwards its collected votes to all others: {many} delegates "
         f"send {hardened.sent_bytes / 1000000.0:.0f} MB, compared with "
         f"{pbft.sent_bytes / 1000000.0:.1f} MB in PBFT and {paper.sent_bytes / 1000000.0:.1f} MB "
-        "in the paper's profile."
+        "in the profile paper."
     )
 
 

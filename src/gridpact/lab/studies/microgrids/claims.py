@@ -6,11 +6,11 @@ from collections.abc import Sequence
 
 from gridpact.lab.studies.microgrids.bargain import Bargain
 from gridpact.lab.studies.microgrids.penalties import CONSTANT, Comparison, SeedResult
-from gridpact.lab.studies.page import MINUS, Claim, percent, points
+from gridpact.lab.studies.page import MINUS, Claim, percent
 from gridpact.markets.microgrid.io.window import MicrogridWindow
 
 CALIBRATED_MICRO = 53_830
-"""Feed-in price that we calibrated so that each microgrid gains the published amount."""
+"""Feed-in price that we fitted so that each microgrid gains the paper's amount."""
 PAPER_GAIN = 2133
 PAPER_PENALTIES = {"MG2": (18.8, 0.150), "MG3": (13.5, 0.142)}
 """Penalty that rolling clearing saves, in USD and as a fraction. Source: [AEPS22], 3.2."""
@@ -54,15 +54,15 @@ def bargain_claims(
         Claim(
             f"each microgrid's gain with a feed-in price of {CALIBRATED_MICRO / 1000000.0:g} "
             f"instead of {window.terms.feed_in_micro_per_kwh[0] / 1000000.0:g} USD/kWh",
-            f"{PAPER_GAIN:,} USD",
-            f"{calibrated.gains[0]:,.1f} USD",
-            "we calibrated the price to this gain, so the match is no evidence",
+            "not compared",
+            f"{calibrated.gains[0]:,.1f} USD (fitted)",
+            "we fitted this price to the paper's gain, so the result is no evidence",
         ),
         Claim(
             "buyers; sellers",
             "MG1, MG4; MG2, MG3",
             f"{_names(window, green, -1)}; {_names(window, green, 1)}",
-            "the sellers follow from the generation profiles of the stand-in day",
+            "we built the stand-in day with these roles, so the match is no evidence",
         ),
         Claim(
             "traded energy with and without the green attribute",
@@ -74,7 +74,8 @@ def bargain_claims(
             "costs after trade without the green attribute",
             "2,618 / \u22122,664 / \u22122,087 / 3,173 USD",
             _amounts(plain.after).replace("-", MINUS) + " USD",
-            "only the signs match; the stand-in loads are too large to match the buyers' amounts",
+            "the amounts follow from the stand-in day, and the signs from the roles that we gave "
+            "its microgrids",
         ),
     ]
 
@@ -100,7 +101,7 @@ def penalty_claims(
                     f"{percent(-ours)}",
                     "rolling clearing saves nothing if errors do not grow with the lead time"
                     if comparison.error == CONSTANT
-                    else f"{points(ours - saving)}; the amount depends on the error model",
+                    else "the amount follows from our error model; our copy lacks the paper's",
                 )
             )
         claims.append(

@@ -16,10 +16,10 @@ from gridpact.lab.studies.byzantine.cases import (
 )
 from gridpact.lab.studies.byzantine.clearing import ACCEPTED
 from gridpact.lab.studies.byzantine.messages import Block
-from gridpact.lab.studies.byzantine.rounds import HARDENED, PAPER, PROFILES
+from gridpact.lab.studies.byzantine.rounds import PAPER
 from gridpact.lab.studies.microgrids.claims import PAPER_GAIN, PAPER_PENALTIES
 from gridpact.lab.studies.microgrids.penalties import CONSTANT
-from gridpact.lab.studies.page import MINUS, percent, points
+from gridpact.lab.studies.page import MINUS, percent
 from gridpact.lab.studies.papers.claims import (
     Answer,
     Control,
@@ -28,10 +28,12 @@ from gridpact.lab.studies.papers.claims import (
     PaperClaim,
     Studies,
     Verdict,
+    by_construction,
     compare_with_control,
     from_claim,
     from_numbers,
     numbers,
+    on_own_design,
     on_stand_in,
     unknown,
 )
@@ -40,11 +42,13 @@ GROWING_ERROR = "5 % + 0.9 % per hour"
 """The forecast-error model under which penalties are compared."""
 FEW, MANY = 10, 100
 """Numbers of delegates at which message counts are compared."""
-SDBFT = ("SDBFT, paper", "SDBFT, hardened")
+SDBFT = "SDBFT, paper"
 STAND_IN = "loads, prices and devices are a stand-in"
 GAIN_SPREAD_MAX = 0.01
 """Largest difference, in USD, between gains that count as equal."""
-BOTH_PROFILES = "none, in the paper's profile and in the hardened one"
+OWN_ROLES = "we built the stand-in day with the paper's buyers and sellers"
+OWN_ERRORS = "follows from our model of forecast errors; our copy lacks the paper's"
+OWN_CHECK = "our copy lacks the paper's proof, and does not say how followers verify a result"
 
 
 def _gains(studies: Studies, kind: str = "bargain") -> list[float]:
@@ -75,29 +79,19 @@ def _better_days(studies: Studies, error: str) -> tuple[int, int]:
     return penalties["better"], len(penalties["played"])
 
 
-def _commits_correct_result(
-    change: str, *cases: str, hardened_case: str = "", gap: str = BOTH_PROFILES
-) -> Answer:
-    """Return a claim check that both SDBFT profiles commit the correct clearing in the cases.
+def _commits_correct_result(change: str, *cases: str) -> Answer:
+    """Return a claim check that the profile `paper` commits the correct clearing in the cases.
 
     Args:
         change: the difference of the control from our run.
-        hardened_case: a further case that only the hardened profile must pass.
     """
-    required = [(case, profile) for case in cases for profile in PROFILES]
-    if hardened_case:
-        required.append((hardened_case, HARDENED))
 
-    def select_rounds(studies: Studies) -> list[dict[str, Any]]:
-        rounds = numbers(studies, "byzantine", "rounds")
-        by_case = {(result["what"], result["profile"]): result for result in rounds}
-        return [by_case[key] for key in required]
-
-    def select_controls(studies: Studies) -> list[dict[str, Any]]:
-        controls = numbers(studies, "byzantine", "controls")
-        rounds = [result for result in controls if result["what"] in cases]
-        # A control must fail in every profile, so one passing round counts as a pass.
-        return [result for result in rounds if result["right"]] or rounds
+    def select(studies: Studies, key: str) -> list[dict[str, Any]]:
+        return [
+            result
+            for result in numbers(studies, "byzantine", key)
+            if result["what"] in cases and result["profile"] == PAPER
+        ]
 
     def describe(rounds: list[dict[str, Any]]) -> str:
         outcomes = Counter(
@@ -113,12 +107,14 @@ def _commits_correct_result(
             for outcome, count in outcomes.items()
         )
 
-    return compare_with_control(
-        select_rounds,
-        lambda rounds: all(result["right"] for result in rounds),
-        describe,
-        Control(change, select_controls),
-        gap=gap,
+    return by_construction(
+        "we built the profile `paper` from these examples",
+        compare_with_control(
+            lambda studies: select(studies, "rounds"),
+            lambda rounds: all(result["right"] for result in rounds),
+            describe,
+            Control(change, lambda studies: select(studies, "controls")),
+        ),
     )
 
 
@@ -145,9 +141,9 @@ def _exponent(studies: Studies, protocol: str) -> float:
 def _describe_exponents(studies: Studies) -> str:
     return (
         f"from {FEW} to {MANY} delegates, the exponent is "
-        f"{_exponent(studies, 'SDBFT, paper'):.2f} in the paper's profile, "
-        f"{_exponent(studies, 'SDBFT, hardened'):.2f} in the hardened one and "
-        f"{_exponent(studies, 'PBFT'):.2f} in PBFT"
+        f"{_exponent(studies, SDBFT):.2f} in the profile `paper` and "
+        f"{_exponent(studies, 'PBFT'):.2f} in PBFT; in our hardened profile it is "
+        f"{_exponent(studies, 'SDBFT, hardened'):.2f}"
     )
 
 
@@ -164,8 +160,7 @@ def _penalty(name: str) -> PaperClaim:
         ours = 1 - paid[1] / paid[0]
         return Finding(
             f"{percent(-ours)}, {paid[0]:.1f} to {paid[1]:.1f} USD",
-            f"{points(ours - saving)} saved; depends on how fast forecast errors grow, whose "
-            "formula our copy lacks",
+            f"the amount {OWN_ERRORS}",
             Verdict.SHAPE if ours > 0 else Verdict.NOT,
         )
 
@@ -173,7 +168,7 @@ def _penalty(name: str) -> PaperClaim:
         "3.2, table 3",
         f"change in the penalty of {name} with hourly rolling clearing",
         f"{percent(-saving)}, {saved:g} USD less",
-        answer,
+        on_stand_in(answer),
     )
 
 
@@ -188,20 +183,24 @@ CLAIMS = (
         "3.1, figure 3",
         "buyers; sellers",
         "MG1, MG4; MG2, MG3",
-        from_claim("microgrids", "buyers; sellers"),
+        on_own_design(OWN_ROLES, from_claim("microgrids", "buyers; sellers")),
     ),
     PaperClaim(
         "3.1, figure 3",
         "a premium on green energy increases the traded volume",
         "yes",
-        from_claim(
-            "microgrids",
-            "traded energy with and without the green attribute",
-            lambda studies: (
-                numbers(studies, "microgrids", "numbers", "bargain").traded_kwh
-                > numbers(studies, "microgrids", "numbers", "without_green_attribute").traded_kwh
-            ),
-            gap=STAND_IN,
+        on_stand_in(
+            from_claim(
+                "microgrids",
+                "traded energy with and without the green attribute",
+                lambda studies: (
+                    numbers(studies, "microgrids", "numbers", "bargain").traded_kwh
+                    > numbers(
+                        studies, "microgrids", "numbers", "without_green_attribute"
+                    ).traded_kwh
+                ),
+                gap=STAND_IN,
+            )
         ),
     ),
     PaperClaim(
@@ -238,10 +237,9 @@ CLAIMS = (
         "3.1, table 2",
         "gain of each microgrid",
         f"{PAPER_GAIN:,} USD",
-        from_numbers(
-            _describe_rolling_gains,
-            lambda studies: min(_rolling_gains(studies)) > 0,
-            STAND_IN,
+        on_own_design(
+            f"the amounts cannot be compared, because {STAND_IN}",
+            from_numbers(_describe_rolling_gains, lambda studies: min(_rolling_gains(studies)) > 0),
         ),
     ),
     PaperClaim(
@@ -254,40 +252,46 @@ CLAIMS = (
         "3.1",
         "costs without a premium on green energy",
         f"2,618, {MINUS}2,664, {MINUS}2,087, 3,173 USD",
-        from_numbers(
-            lambda studies: (
-                ", ".join(
-                    f"{cost:,.0f}".replace("-", MINUS)
-                    for cost in numbers(
-                        studies, "microgrids", "numbers", "without_green_attribute"
-                    ).after
-                )
-                + " USD"
+        on_own_design(
+            f"{OWN_ROLES}, which decides the signs",
+            from_numbers(
+                lambda studies: (
+                    ", ".join(
+                        f"{cost:,.0f}".replace("-", MINUS)
+                        for cost in numbers(
+                            studies, "microgrids", "numbers", "without_green_attribute"
+                        ).after
+                    )
+                    + " USD"
+                ),
+                lambda studies: (
+                    [
+                        cost > 0
+                        for cost in numbers(
+                            studies, "microgrids", "numbers", "without_green_attribute"
+                        ).after
+                    ]
+                    == [True, False, False, True]
+                ),
             ),
-            lambda studies: (
-                [
-                    cost > 0
-                    for cost in numbers(
-                        studies, "microgrids", "numbers", "without_green_attribute"
-                    ).after
-                ]
-                == [True, False, False, True]
-            ),
-            f"the same signs; {STAND_IN}",
         ),
     ),
     PaperClaim(
         "3.1",
         "a premium on green energy increases the gains of buyers and sellers",
         "yes",
-        from_numbers(
-            lambda studies: (
-                f"{_gains(studies)[0]:,.0f} instead of "
-                f"{_gains(studies, 'without_green_attribute')[0]:,.0f} USD each, with one "
-                "clearing for the whole day"
-            ),
-            lambda studies: min(_gains(studies)) > max(_gains(studies, "without_green_attribute")),
-            STAND_IN,
+        on_stand_in(
+            from_numbers(
+                lambda studies: (
+                    f"{_gains(studies)[0]:,.0f} instead of "
+                    f"{_gains(studies, 'without_green_attribute')[0]:,.0f} USD each, with one "
+                    "clearing for the whole day"
+                ),
+                lambda studies: (
+                    min(_gains(studies)) > max(_gains(studies, "without_green_attribute"))
+                ),
+                STAND_IN,
+            )
         ),
     ),
     _penalty("MG2"),
@@ -296,15 +300,17 @@ CLAIMS = (
         "3.2",
         "hourly rolling clearing lowers the penalties",
         "yes, on one day",
-        compare_with_control(
-            lambda studies: _better_days(studies, GROWING_ERROR),
-            lambda days: days[0] > days[1] / 2,
-            lambda days: f"on {days[0]} of {days[1]} days",
-            Control(
-                "forecast errors do not grow with the lead time",
-                lambda studies: _better_days(studies, CONSTANT),
-            ),
-            chosen="depends on how fast forecast errors grow, whose formula our copy lacks",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: _better_days(studies, GROWING_ERROR),
+                lambda days: days[0] > days[1] / 2,
+                lambda days: f"on {days[0]} of {days[1]} days",
+                Control(
+                    "forecast errors do not grow with the lead time",
+                    lambda studies: _better_days(studies, CONSTANT),
+                ),
+                chosen=f"the result {OWN_ERRORS}",
+            )
         ),
     ),
     PaperClaim(
@@ -315,9 +321,7 @@ CLAIMS = (
             "both followers fail",
             DEAD_FOLLOWER,
             SILENT_FOLLOWER,
-            hardened_case=CALLING_FOLLOWER,
-            gap=f"{BOTH_PROFILES}; only the hardened one also commits if the follower keeps "
-            "requesting a leader change",
+            CALLING_FOLLOWER,
         ),
     ),
     PaperClaim(
@@ -327,8 +331,6 @@ CLAIMS = (
         _commits_correct_result(
             "followers sign without verifying",
             MOVED_MONEY,
-            gap=f"{BOTH_PROFILES}; a leader can still lower that price by choosing among correct "
-            "results",
         ),
     ),
     PaperClaim(
@@ -341,41 +343,49 @@ CLAIMS = (
         "2.2 and 3.3",
         "three delegates tolerate one Byzantine delegate",
         "yes",
-        from_claim(
-            "byzantine",
-            "Byzantine faults that three delegates tolerate",
-            lambda studies: numbers(studies, "byzantine", "results_decided", PAPER) == 1,
+        on_own_design(
+            f"{OWN_CHECK}; a leader that shows them different bids is untested",
+            from_claim(
+                "byzantine",
+                "Byzantine faults that three delegates tolerate",
+                lambda studies: numbers(studies, "byzantine", "results_decided", PAPER) == 1,
+            ),
         ),
     ),
     PaperClaim(
         "2.2",
         "no delegate can alter a result",
         "yes",
-        from_claim("byzantine", "no delegate can alter a result", _rejects_alterations),
+        on_own_design(
+            f"{OWN_CHECK}; accepting any optimal plan is our rule",
+            from_claim("byzantine", "no delegate can alter a result", _rejects_alterations),
+        ),
     ),
     PaperClaim(
         "2.2",
         "the message count is linear in the number of delegates, and quadratic in PBFT",
         "O(K), O(K\N{SUPERSCRIPT TWO})",
-        from_numbers(
-            _describe_exponents,
-            lambda studies: (
-                [round(_exponent(studies, name)) for name in (*SDBFT, "PBFT")] == [1, 1, 2]
+        by_construction(
+            "followers in the profile `paper` exchange messages only with the leader",
+            from_numbers(
+                _describe_exponents,
+                lambda studies: (
+                    [round(_exponent(studies, name)) for name in (SDBFT, "PBFT")] == [1, 2]
+                ),
             ),
-            otherwise="only the paper's profile is linear, and an equivocating leader forks it; "
-            "validators run the hardened one",
         ),
     ),
     PaperClaim(
         "2.2",
         "fewer messages make clearing faster",
         "yes; our copy gives no times",
-        from_claim(
-            "byzantine",
-            "fewer messages make clearing faster",
-            lambda studies: all(
-                _block(studies, name).took_ms < _block(studies, "PBFT").took_ms for name in SDBFT
+        on_stand_in(
+            from_claim(
+                "byzantine",
+                "fewer messages make clearing faster",
+                lambda studies: _block(studies, SDBFT).took_ms < _block(studies, "PBFT").took_ms,
             ),
+            "untested, because the simulated network is ours",
         ),
     ),
 )
@@ -404,11 +414,13 @@ AEPS22 = Paper(
         ),
         "Our copy lacks (19), and does not show whether a buyer pays for undelivered energy for "
         "which it is compensated.": ("the buyer pays for the contracted energy and is compensated"),
-        "A simple majority of signatures commits a result, so a leader that signs two results can "
-        "get both committed.": "delegates wait long enough to see a conflicting result",
+        "Our copy does not say how followers verify a result.": (
+            "they accept any plan with a proof of optimality, so a leader can get two results "
+            "signed; the study also has followers that solve again and compare bytes"
+        ),
         "Our copy names the five steps of SDBFT, but lacks their description and appendix A.": (
-            "the profile `paper` follows the examples of section 3.3, and obeys every request for "
-            "a leader change; in the hardened one, a single request does not change the leader"
+            "the profile `paper` follows the examples of section 3.3; its check of a request for "
+            "a new leader is that a majority must make the same request"
         ),
     },
     shown=(
