@@ -22,6 +22,7 @@ from gridpact.core.output_files import is_unused
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.scratch import make_scratch_folder, remove_scratch_folder, scratch_folder
 from gridpact.energy.metering.import_warnings import is_about_missing_data
+from gridpact.markets.microgrid.io.days import BUILT_IN as MICROGRID_DAYS
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.baseline import NETTING
@@ -187,6 +188,8 @@ def choose_scenario(
             Problem(f"{prefix}certificates", f"{certificates!r} is not one of: {names}")
         )
         certificates = None
+    if market is None and _is_microgrid_day(scenario):
+        market = "microgrid"
     try:
         chosen = _read(scenario, market, days or 1, seed)
     except InputError as error:
@@ -213,6 +216,12 @@ def _check_engine(engine: str, validators: int | None) -> list[Problem]:
     if ENGINES[engine].network and validators is not None and validators < 1:
         return [Problem("validators", f"{validators} is too few for {engine}; pass 1 or more")]
     return []
+
+
+def _is_microgrid_day(scenario: str | Path | Scenario | None) -> bool:
+    """Return whether the argument names a built-in microgrid day, and no file of the user's."""
+    is_name = isinstance(scenario, str | Path) and str(scenario) in MICROGRID_DAYS
+    return is_name and not scenario_file(str(scenario)).is_file()
 
 
 def _is_market_input(scenario: str | Path | Scenario | None, market: str | None) -> bool:

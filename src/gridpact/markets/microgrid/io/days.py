@@ -39,6 +39,8 @@ if TYPE_CHECKING:
 
 START_S = 1_717_200_000
 """2024-06-01 00:00 UTC, the start assumed for window files, which have no date."""
+BUILT_IN = ("aeps22", "rural-quarters", "rural-quarters-v1")
+"""Names of the days that `microgrid_scenario` builds without a file."""
 QUARTERS = 4
 NAMES = ("north", "east", "south", "west")
 ACCOUNT = AccountPolicy(AccountMode.PREPAID, limit_micro=0, deposit_micro=200_000 * 10**6)
