@@ -27,8 +27,6 @@ def half(weight: int, total: int) -> bool:
 
     >>> half(2, 3), half(2, 4)
     (True, True)
-
-    Source: [WANG24], 3.3.2, approvals of a block.
     """
     return 2 * weight >= total
 

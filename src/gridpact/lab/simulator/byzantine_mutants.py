@@ -87,7 +87,7 @@ class HalfProposers(Proposers):
     """Uses half of the weight as a quorum, so two quorums may be disjoint."""
 
     def is_quorum(self, names: Iterable[str]) -> bool:
-        """Return whether the members hold at least half the weight. Source: [WANG24], 3.3.2."""
+        """Return whether the members hold at least half the weight."""
         return half(self.weight(names), self.total)
 
 

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 
 from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.dpos.paper import PaperScoreReplica
+from gridpact.consensus.dpos.paper import proves as proves_votes
 from gridpact.consensus.frames import Framing
 from gridpact.consensus.protocol import Leadership, Origin
-from gridpact.consensus.quorum import half
 from gridpact.consensus.sdbft import SdbftMessage, SdbftReplica, Stored, recover
 from gridpact.consensus.sdbft.certificates import proves
 from gridpact.consensus.state_machine import Finality, Signer, Verifier
@@ -70,11 +69,11 @@ class PaperSdbft:
 
 
 class PaperScoreDpos(PaperSdbft):
-    """Composite-score DPoS as published."""
+    """Our reading of composite-score DPoS."""
 
     name = "score-dpos"
     replica_kind = PaperScoreReplica
-    proves = staticmethod(partial(proves, enough=half))
+    proves = staticmethod(proves_votes)
 
 
 PAPERS = {paper.name: paper for paper in (PaperSdbft(), PaperScoreDpos())}

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from hashlib import sha256
 
+from gridpact.consensus.dpos.hardened.protocol import SCORE
 from gridpact.consensus.pbft.messages import Commit, PrePrepare, ViewChange
 from gridpact.consensus.protocol import ConsensusProtocol
 from gridpact.consensus.sdbft.hardened.voting import SETTLE
@@ -19,7 +20,7 @@ from gridpact.lab.simulator.orders.state_builder import Scene
 
 UNIT_MS = 20
 """Length of a time unit. SDBFT assumes delays of at most 50 ms; here they are below 40 ms."""
-A, B, C, D = range(4)
+A, B, C, D, E = range(5)
 """Indices of the first replicas."""
 
 
@@ -149,10 +150,24 @@ IN_TIME = {
     LEFT: StartState("abca", _left_by_one, "a", cut=((A, B), (C, D), (A, D))),
 }
 """Start states for protocols that tolerate Byzantine faults only with timely messages."""
+IN_TIME_OF_FOUR = {
+    FIRST: StartState("abcd", _nothing),
+    TWO_BLOCKS: StartState("abcda", _two_blocks, "a"),
+    TWO_FACES: StartState("abcda", _two_blocks, "a", cut=((A, D), (B, E), (C, E), (A, E))),
+    DECIDED: StartState("abcd", _decided_by_one, may_be_late=True),
+    FORGOTTEN: StartState("abcd", _forgotten, may_be_late=True),
+    PREPARED: StartState("abcd", _prepared_by_one, may_be_late=True),
+}
+"""The same for the vote of [WANG24], under which three delegates cannot outlive a crash.
+
+`LEFT` cannot be set up among four, because `b` and one twin are too few to change the leader.
+"""
 FIVE = StartState("abcdea", _two_blocks, "a", cut=((0, 3), (0, 4), (1, 5), (2, 5), (0, 5)))
 """Equivocating twins in a group of five, where a majority is smaller than a PBFT quorum."""
 
 
 def beginnings_of(protocol: ConsensusProtocol) -> dict[str, StartState]:
     """Return the start states that suit a protocol."""
-    return IN_TIME if protocol.finality is Finality.SYNCHRONOUS else ANY_TIME
+    if protocol.finality is not Finality.SYNCHRONOUS:
+        return ANY_TIME
+    return IN_TIME_OF_FOUR if protocol.name == SCORE.name else IN_TIME
