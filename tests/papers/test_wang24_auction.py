@@ -2,9 +2,8 @@
 
 The paper publishes one day's averages, +16.7 % for sellers and -7.6 % for buyers, and no data. Both
 follow from three numbers that it does not print: the mean price p, the share of generation that is
-traded, Q/S, and the share of load, Q/B. Here the identity is checked, and one day that has the
-published gains is cleared. That is a statement about the chosen day, not evidence for the size of
-the gains on another.
+traded, Q/S, and the share of load, Q/B. Here the identity is checked on one day, whose energies are
+fitted to the published gains and so are no evidence for them.
 """
 
 from __future__ import annotations
@@ -22,8 +21,6 @@ from gridpact.markets.auction.matching import match
 FEED_IN, RETAIL = 450_000, 670_000
 """0.45 and 0.67 yuan per kWh, in micro."""
 MIDPOINT = 560_000
-TENTH_OF_PERCENT = Fraction(1, 1000)
-"""The published gains have one decimal, so they are met within half of this."""
 
 GENERATION_WH = (120_000, 93_000, 140_000, 110_000)
 """Four sellers at noon, 463 kWh."""
@@ -45,27 +42,6 @@ def buyer_gain(price: Fraction, traded_share: Fraction) -> Fraction:
     return (RETAIL - price) * traded_share / RETAIL
 
 
-def test_published_gains_follow_from_price_and_traded_shares() -> None:
-    """+16.7 % and -7.6 % at p = 0.56, Q/S = 0.683, Q/B = 0.463. Source: section 4.1."""
-    sellers = seller_gain(Fraction(MIDPOINT), Fraction(683, 1000))
-    buyers = buyer_gain(Fraction(MIDPOINT), Fraction(463, 1000))
-    assert sellers == Fraction(11, 45) * Fraction(683, 1000)  # 0.16696
-    assert buyers == Fraction(11, 67) * Fraction(463, 1000)  # 0.07601
-    assert abs(sellers - Fraction(167, 1000)) < TENTH_OF_PERCENT / 2
-    assert abs(buyers - Fraction(76, 1000)) < TENTH_OF_PERCENT / 2
-
-
-def test_gains_fix_the_ratio_of_generation_to_load() -> None:
-    """With p in the middle both gains hold only where generation is 0.68 of load.
-
-    Source: section 4.1; the paper prints neither p nor the ratio.
-    """
-    traded_of_generation = Fraction(167, 1000) / seller_gain(Fraction(MIDPOINT), Fraction(1))
-    traded_of_load = Fraction(76, 1000) / buyer_gain(Fraction(MIDPOINT), Fraction(1))
-    ratio = traded_of_load / traded_of_generation
-    assert Fraction(67, 100) < ratio < Fraction(69, 100)
-
-
 @pytest.fixture(params=TieRule)
 def day(request: pytest.FixtureRequest) -> tuple[Matching, Matching]:
     """Noon and evening of three buyers and four sellers that quote the grid's prices."""
@@ -76,8 +52,8 @@ def day(request: pytest.FixtureRequest) -> tuple[Matching, Matching]:
     )
 
 
-def test_a_day_with_the_published_gains(day: tuple[Matching, Matching]) -> None:
-    """Sellers +16.7 %, buyers -7.6 % against selling to and buying from the grid.
+def test_gains_follow_from_price_and_traded_shares(day: tuple[Matching, Matching]) -> None:
+    """The gains are measured against selling to and buying from the grid.
 
     Three buyers, four sellers, 0.45 and 0.67 yuan per kWh. Source: section 4.1.
     """
@@ -99,8 +75,6 @@ def test_a_day_with_the_published_gains(day: tuple[Matching, Matching]) -> None:
     more, less = Fraction(earned, grid_earned) - 1, 1 - Fraction(paid, grid_paid)
     assert more == seller_gain(Fraction(MIDPOINT), Fraction(traded_wh, generation))
     assert less == buyer_gain(Fraction(MIDPOINT), Fraction(traded_wh, load))
-    assert abs(more - Fraction(167, 1000)) < TENTH_OF_PERCENT / 2
-    assert abs(less - Fraction(76, 1000)) < TENTH_OF_PERCENT / 2
 
 
 def test_each_pair_trades_at_the_midpoint(day: tuple[Matching, Matching]) -> None:

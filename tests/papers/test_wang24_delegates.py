@@ -23,6 +23,10 @@ from gridpact.lab.studies.delegates.study import (
     NO_BAN_BY_LOT,
     PLAIN,
     QUEUE,
+    SEATED,
+    SEATED_NO_BAN,
+    SEATED_NO_BAN_BY_LOT,
+    SEATED_PLAIN,
     SOON,
     DelegateResults,
     simulate,
@@ -67,6 +71,29 @@ def test_nodes_that_turn_for_good_outnumber_the_honest_ones(study: DelegateResul
     assert study.median(LITERAL)[-1] > 0.5
 
 
+def test_if_only_seated_delegates_turn_the_score_keeps_their_share_below_half(
+    study: DelegateResults,
+) -> None:
+    """The score does so even without bans, unlike a lottery or plain DPoS."""
+    assert study.median(SEATED).max() < 0.5
+    assert study.median(SEATED_NO_BAN).max() < 0.5
+    assert study.median(SEATED_NO_BAN_BY_LOT)[-1] > 0.5
+    assert study.median(SEATED_PLAIN)[-1] > 0.9
+
+
+@pytest.mark.parametrize(
+    ("variant", "verdict"), [(SEATED, "shape only"), (LITERAL, "cannot be known")]
+)
+def test_one_reading_of_permanent_malice_cannot_refute_figure_3(
+    study: DelegateResults, variant: str, verdict: str
+) -> None:
+    shares = {name: {"median": study.median(name)} for name in study.shares}
+    shares[SEATED] = shares[variant]
+    results = {"delegates": Study("delegates", "", "", [], {"shares": shares}, [])}
+    (claim,) = [claim for claim in CLAIMS if "permanently" in claim.claim]
+    assert claim.answer(results).verdict == verdict
+
+
 def test_bans_of_proposers_alone_come_too_late(study: DelegateResults) -> None:
     """Source: 3.3.2: losing a slot brings a ban, and an empty queue starts an election."""
     assert study.median(QUEUE)[8] > 0.5
@@ -100,7 +127,7 @@ def test_the_command_writes_a_page(tmp_path: Path) -> None:
     assert "share of malicious delegates with plain DPoS" in result.output
     content = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
     assert len(content["claims"]) == 6
-    assert content["halves_fork"] == {"paper": True, "hardened": False}
+    assert content["halves_fork"] == {"paper": False, "hardened": False}
     assert str(BANNED) in content["worst"]
     refused = CliRunner().invoke(app, ["study", "delegates", "--day", "day.json"])
     assert refused.exit_code != 0

@@ -33,16 +33,6 @@ def test_gains_are_price_difference_times_traded_part(days: Days) -> None:
     assert cleared.buyer_gain == pytest.approx(half_spread * traded / (RETAIL * load.sum(axis=1)))
 
 
-def test_published_gains_lie_within_the_range_of_days(days: Days) -> None:
-    """+16.7 % and -7.6 %. Source: 4.1."""
-    cleared = clear_days(days)
-    assert np.nanmin(cleared.seller_gain) < 0.167 < np.nanmax(cleared.seller_gain)
-    assert cleared.buyer_gain.min() < 0.076 < cleared.buyer_gain.max()
-    more, less = cleared.gains
-    assert more == pytest.approx(0.167, abs=0.05)
-    assert less == pytest.approx(0.076, abs=0.03)
-
-
 def test_a_seller_with_a_markup_is_matched_after_truthful_sellers(days: Days) -> None:
     def shading(_: int) -> np.ndarray:
         parts = np.zeros(len(BUYERS) + len(SELLERS))
@@ -62,6 +52,7 @@ def test_the_study_reports_published_and_own_results(
     done = call("study", "auction", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     assert done.json["claims"][0]["theirs"] == "16.7\u00a0%"
+    assert {claim["gap"] for claim in done.json["claims"][:3]} == {study.FITTED}
     assert len(done.json["buyer_gain"]) == days.load_wh.shape[1]
     assert "Daily gains, sorted" in (tmp_path / "out" / "index.html").read_text("utf-8")
     assert call("study", "auction", "--seeds", 2).code == 2

@@ -17,7 +17,7 @@ from gridpact.lab.studies.auction.year import (
     clear_days,
     load_year,
 )
-from gridpact.lab.studies.page import Claim, Progress, Study, percent, points
+from gridpact.lab.studies.page import Claim, Progress, Study, percent
 from gridpact.lab.studies.plots import Line, Plot, draw_lines
 
 if TYPE_CHECKING:
@@ -25,8 +25,7 @@ if TYPE_CHECKING:
 
 SELLER_GAIN, BUYER_GAIN = 0.167, 0.076
 """Published relative gains of sellers and buyers. Source: [WANG24], 4.1."""
-NEAR = 0.01
-"""A day matches the paper if both of its gains are this close to the published ones."""
+FITTED = "not compared, because our ratio of generation to load is fitted to the published gains"
 PERCENTILES = (5, 95)
 """Percentiles that enclose 90 % of the days."""
 SEED = 1
@@ -42,8 +41,9 @@ LABELS = {"all ask as much": "all use the same markup"}
 LEAD = (
     "Claims of Wang et al. (2024), section 4.1, simulated on each day of a year. The feed-in "
     "price is 0.45 and the retail price 0.67 yuan/kWh, and the two-stage auction clears every "
-    "hour. The paper does not name its day or homes, so we use SimBench profiles, scaled to the "
-    "generation-to-load ratio that the two published gains imply."
+    "hour. The paper does not name its day or homes, so we use SimBench profiles. Their ratio of "
+    "generation to load is fitted to the two published gains, so no gain on this page is evidence "
+    "for or against the paper. With truthful quotes, the second stage never trades."
 )
 
 
@@ -66,21 +66,19 @@ def study_of(
         Claim(
             "days on which both gains occur",
             "one day, which is not named",
-            f"{count_matching_days(honest)} of {len(honest.buyer_gain)} days are within one "
-            "percentage point of both",
-            "the published gains apply only to the chosen day",
+            "not counted",
+            FITTED,
         ),
         Claim(
             "ratio of generation to load on that day",
             "not printed",
-            f"{implied_ratio():.2f}, because each gain is its price difference times the traded "
-            "share",
-            "none: it follows from the two gains",
+            f"{implied_ratio():.2f}, fitted",
+            "the two gains imply it if all trades are at the midpoint of the grid's prices",
         ),
         Claim(
             "gains if all traders quote at random",
             "not given",
-            f"sellers {sellers}, buyers {buyers}",
+            f"sellers {sellers}, buyers {buyers}, with the fitted ratio",
             "the second stage trades the energy that the quotes left unmatched",
         ),
     ]
@@ -96,29 +94,20 @@ def study_of(
     )
 
 
-def count_matching_days(honest: AuctionResults) -> int:
-    """Count the days on which the sellers' and the buyers' gains are close to the paper's."""
-    sellers = np.abs(honest.seller_gain - SELLER_GAIN) < NEAR
-    return int((sellers & (np.abs(honest.buyer_gain - BUYER_GAIN) < NEAR)).sum())
-
-
 def _days_plot(honest: AuctionResults) -> Plot:
     lines = []
-    for name, gains, theirs, colour in (
-        ("sellers", honest.seller_gain, SELLER_GAIN, "a"),
-        ("buyers", honest.buyer_gain, BUYER_GAIN, "b"),
+    for name, gains, colour in (
+        ("sellers", honest.seller_gain, "a"),
+        ("buyers", honest.buyer_gain, "b"),
     ):
         ordered = 100 * np.sort(gains[np.isfinite(gains)])
-        days = range(1, len(ordered) + 1)
-        lines += [
-            Line(name, days, ordered.tolist(), colour),
-            Line(f"{name}, paper", days, [100 * theirs] * len(days), colour, dashed=True),
-        ]
+        lines.append(Line(name, range(1, len(ordered) + 1), ordered.tolist(), colour))
     return draw_lines(
         "days",
         "Daily gains, sorted",
         "Sellers gain most on cloudy days, when all their energy finds a buyer; buyers gain most "
-        "on sunny days. The upper bounds of the gains are 24.4 and 16.4 %.",
+        "on sunny days. The upper bounds of the gains are 24.4 and 16.4 %. The ratio of "
+        "generation to load is fitted.",
         ("days", "gain over the grid (%)"),
         lines,
     )
@@ -195,6 +184,6 @@ def _gain(name: str, theirs: float, ours: float, by_day: FloatArray) -> Claim:
         name,
         percent(theirs),
         f"{percent(ours)} over a year; between {percent(low)} and {percent(high)} on 90 % of the "
-        "days",
-        points(ours - theirs),
+        "days, with the fitted ratio",
+        FITTED,
     )

@@ -26,7 +26,7 @@ HOURS = 24
 DAY_WH = 100_000
 """Mean daily load of each buyer."""
 SUN_SHARE = 0.68
-"""Generation-to-load ratio; it is the only ratio at which both published gains can hold."""
+"""Generation-to-load ratio; fitted, so that both published gains can hold at the midpoint price."""
 
 Quoting = Callable[[int], "FloatArray"]
 """Maps the index of an hour to each trader's markup (buyers first), as a fraction of the spread

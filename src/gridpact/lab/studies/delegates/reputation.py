@@ -2,7 +2,8 @@
 
 Source: [WANG24], 4.2: 150 nodes, 50 delegates, 24 rounds, and each honest node turns malicious with
 a probability of 10 % per round. Scores and elections are those of the ledger. Ours: the traded
-volumes, the share that malicious nodes deliver, and their certain detection for a ban.
+volumes, the share that malicious nodes deliver, their certain detection for a ban, and an election
+in every round. The text leaves open which nodes can turn, and for how long; see `Rules`.
 """
 
 from __future__ import annotations
@@ -51,6 +52,8 @@ class Rules:
     """
     by_lot: bool = False
     """Whether random numbers replace the scores, as a control."""
+    only_seated: bool = False
+    """Whether only the delegates of a round can turn malicious in it, instead of all nodes."""
 
 
 def malicious_share(rules: Rules, seed: int) -> FloatArray:
@@ -76,7 +79,8 @@ def malicious_share(rules: Rules, seed: int) -> FloatArray:
                 # Nodes whose ban ends with this election are honest again.
                 malicious &= ban_left != 1
             ban_left = np.maximum(ban_left - 1, 0)
-        malicious |= (rng.random(NODES) < TURNS) & (ban_left == 0)
+        can_turn = np.isin(np.arange(NODES), delegates) if rules.only_seated else ban_left == 0
+        malicious |= (rng.random(NODES) < TURNS) & can_turn
         shares[number] = malicious[delegates].mean()
         detected = delegates[malicious[delegates]]
         if rules.by_queue:

@@ -1,4 +1,4 @@
-"""The study of malicious delegates: [WANG24], 4.2 and figure 3, in both readings of its text."""
+"""The study of malicious delegates: [WANG24], 4.2 and figure 3, in several readings of its text."""
 
 from __future__ import annotations
 
@@ -54,6 +54,18 @@ CONTROLS = {
     NO_BAN_BY_LOT: Rules(by_lot=True),
 }
 """Variants that separate the effect of the score from that of the bans."""
+SEATED, SEATED_BY_LOT, SEATED_NO_BAN, SEATED_NO_BAN_BY_LOT, SEATED_PLAIN = (
+    f"only delegates turn: {rules}"
+    for rules in ("by score, with bans", SOON_BY_LOT, NO_BAN, NO_BAN_BY_LOT, PLAIN)
+)
+ONLY_SEATED = {
+    SEATED: Rules(BANNED, only_seated=True),
+    SEATED_BY_LOT: Rules(BANNED, by_lot=True, only_seated=True),
+    SEATED_NO_BAN: Rules(only_seated=True),
+    SEATED_NO_BAN_BY_LOT: Rules(by_lot=True, only_seated=True),
+    SEATED_PLAIN: Rules(by_score=False, only_seated=True),
+}
+"""The reading in which only seated delegates turn malicious, and stay so, with its controls."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +85,11 @@ class DelegateResults:
     def claims(self) -> list[Claim]:
         """The paper's claims on the share of malicious delegates (figure 3), with our results."""
         plain, literal, queue = map(self.median, (PLAIN, LITERAL, QUEUE))
+        seated, seated_no_ban, seated_by_lot = (
+            percent(self.median(variant).max())
+            for variant in (SEATED, SEATED_NO_BAN, SEATED_NO_BAN_BY_LOT)
+        )
+        crossing = float((self.shares[SEATED].max(axis=1) > 0.5).mean())
         return [
             Claim(
                 "share of malicious delegates with elections by score",
@@ -85,28 +102,33 @@ class DelegateResults:
             Claim(
                 "share with elections by score, without bans",
                 "not shown separately from the bans",
-                f"reaches 50 % {_round(self.median(NO_BAN))}",
-                f"elections by lot reach 50 % {_round(self.median(NO_BAN_BY_LOT))}; we assume "
-                "that malicious nodes default on their contracts",
+                f"the median reaches 50 % {_round(self.median(NO_BAN))} if all nodes can turn, "
+                f"and peaks at {seated_no_ban} if only seated delegates can",
+                f"elections by lot reach 50 % {_round(self.median(NO_BAN_BY_LOT))}, and peak at "
+                f"{seated_by_lot}, respectively; we assume that malicious nodes default on their "
+                "contracts",
             ),
             Claim(
                 "share if nodes stay malicious permanently",
-                "the literal reading of the text",
-                f"{percent(literal[-1])} in the last round; reaches 50 % {_round(literal)}",
-                "from round 17 on, too few honest nodes remain to fill half of the seats",
+                "never above 50 %; the text does not say which nodes can turn, or for how long",
+                f"if only seated delegates can turn, the median peaks at {seated}, and "
+                f"{percent(crossing)} of the samples exceed half; if all nodes can, it reaches "
+                f"50 % {_round(literal)}",
+                "if all nodes can turn, no election could succeed: from round 17 on, too few "
+                "honest nodes remain to fill half of the seats",
             ),
             Claim(
                 "share if a malicious delegate is detected only when it proposes a block",
-                "the text's description of slots and elections",
+                "not given; the experiment does not say when it detects or elects",
                 f"reaches 50 % {_round(queue)}, and peaks at {percent(queue.max())}",
-                "one proposal per round exposes too few delegates, and the next election comes "
-                "too late",
+                "this is our reading of the queue in 3.3.2: one proposal per round exposes too "
+                "few delegates, and the next election comes too late",
             ),
             Claim(
                 "share of malicious delegates with plain DPoS",
                 "much higher from the start, and growing",
                 f"{percent(plain[0])} at the start, {percent(plain[-1])} in the last round",
-                "both start at the same share, because no node has a record yet",
+                "our nodes have no record yet, so both elections start at the same share",
             ),
         ]
 
@@ -133,7 +155,7 @@ class DelegateResults:
         return [
             draw_lines(
                 "shares",
-                "Malicious delegates",
+                "Malicious delegates if all nodes can turn",
                 "Medians, with 90 % of the samples between the dashed lines. While enough honest "
                 "nodes remain, the only malicious delegates are those that have just turned.",
                 ("round", "share of all delegates (%)"),
@@ -150,6 +172,17 @@ class DelegateResults:
                     for label, variant, colour in zip(
                         ("by score, with bans", *CONTROLS), (SOON, *CONTROLS), "bacd", strict=True
                     )
+                ],
+            ),
+            draw_lines(
+                "seated",
+                "Malicious delegates if only seated delegates can turn",
+                "Medians. A node that has turned stays malicious. Either the score or the bans "
+                "keep the share below half for 24 rounds.",
+                ("round", "share of all delegates (%)"),
+                [
+                    Line(name.split(": ")[1], rounds, (100 * self.median(name)).tolist(), colour)
+                    for name, colour in zip(ONLY_SEATED, "bacde", strict=True)
                 ],
             ),
             draw_lines(
@@ -171,7 +204,7 @@ def _round(median: FloatArray) -> str:
 
 def simulate(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> DelegateResults:
     """Simulate all rule variants and ban lengths with the same seeds."""
-    variants = VARIANTS | CONTROLS
+    variants = VARIANTS | CONTROLS | ONLY_SEATED
     steps = len(variants) + len(BANS)
 
     def sample(rules: Rules, step: int) -> FloatArray:
@@ -210,7 +243,9 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     lead = (
         f"A simulation of the claims of Wang et al. (2024), section 4.2: {NODES} nodes elect "
         f"{DELEGATES} delegates by composite score for {ROUNDS} rounds, and each honest node "
-        f"turns malicious with a probability of {percent(TURNS)} per round. This is a model of "
+        f"turns malicious with a probability of {percent(TURNS)} per round. The text leaves "
+        "open which nodes can turn and for how long, so we compare several readings. Unless "
+        "stated otherwise, we hold an election in every round. This is a model of "
         "reputation; it does not show how Byzantine delegates affect a chain."
     )
     claims = [*results.claims, _half_claim(forks)]
@@ -218,12 +253,13 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
 
 
 def _half_claim(forks: Mapping[str, bool]) -> Claim:
-    """Compare the claim of 3.3.2 that approvals of half of the delegates suffice for a block."""
+    """Test the rule of 3.3.2 that N/2 votes of the other N - 1 delegates commit a block."""
     wording = {True: "two blocks are committed at one height", False: "there is no fork"}
     return Claim(
         "approvals of half of the delegates are enough for a block",
-        "yes",
+        "yes, not counting the proposer",
         f"{wording[forks['paper']]} if {len(APART)} honest delegates are temporarily partitioned "
         "into two halves",
-        f"in the profile that validators run, {wording[forks['hardened']]}",
+        "the voters and the proposer are always a strict majority; in the profile that "
+        f"validators run, {wording[forks['hardened']]}",
     )

@@ -21,7 +21,7 @@ from gridpact.lab.studies.ethereum.day import (
 )
 from gridpact.lab.studies.ethereum.evm_client import Executor, machine
 from gridpact.lab.studies.ethereum.gas import Gas, measure
-from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, points, short
+from gridpact.lab.studies.page import Claim, Progress, Study, Table, percent, short
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.scenario import builtin_scenario
 
@@ -37,9 +37,9 @@ LEAD = (
     "chain, for four sellers, three buyers and 24 hours. This study implements the two-stage "
     "auction and its settlement as a Vyper contract and compares it with gridpact. The paper "
     "does not print its day, so we picked the day of a year whose gains are closest to the "
-    "paper's. These gains are therefore not a reproduction."
+    "paper's. These gains are therefore fitted, and no evidence for or against the paper."
 )
-PICKED = "shape only, because we picked the day for these gains"
+PICKED = "not compared, because we picked the day for these gains"
 FORMULA = (
     "The yearly cost is the figure shown, times the gas price in gwei, times the price of one "
     "unit of the chain's currency. With daily batches, each home sends a day's orders in one "
@@ -134,7 +134,7 @@ def study_of(
     """Build the report from the measurements."""
     sellers, buyers = gains(day)
     claims = [
-        Claim(name, percent(theirs), percent(ours), f"{points(ours - theirs)}; {PICKED}")
+        Claim(name, percent(theirs), f"{percent(ours)}, fitted", PICKED)
         for name, theirs, ours in (
             ("sellers' gain over the feed-in tariff", SELLER_GAIN, sellers),
             ("buyers' saving against the retail tariff", BUYER_GAIN, buyers),

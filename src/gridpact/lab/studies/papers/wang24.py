@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from gridpact.lab.studies.auction.study import BUYER_GAIN, SELLER_GAIN
-from gridpact.lab.studies.delegates.study import LITERAL, PLAIN, SOON, SOON_BY_LOT
+from gridpact.lab.studies.auction.study import BUYER_GAIN, FITTED, SELLER_GAIN
+from gridpact.lab.studies.delegates.study import PLAIN, SEATED, SEATED_BY_LOT, SOON, SOON_BY_LOT
 from gridpact.lab.studies.page import percent
 from gridpact.lab.studies.papers.claims import (
     Control,
@@ -18,12 +18,12 @@ from gridpact.lab.studies.papers.claims import (
     from_numbers,
     not_simulated,
     numbers,
+    on_own_design,
     on_stand_in,
-    share,
     unknown,
 )
 
-CHOSEN = "depends on the day, which the paper does not name; we simulate a year of other homes"
+ONE_READING = "untested, because only our reading of section 4.2 contradicts it"
 
 
 def _median(studies: Studies, variant: str) -> list[float]:
@@ -33,6 +33,12 @@ def _median(studies: Studies, variant: str) -> list[float]:
     ]
 
 
+def _gain(claim: str, theirs: float) -> PaperClaim:
+    """Return the claim of a published gain, which our fitted data cannot test."""
+    check = from_claim("auction", claim)
+    return PaperClaim("4.1", claim, percent(theirs), on_own_design(FITTED, check))
+
+
 CLAIMS = (
     PaperClaim(
         "4.1",
@@ -40,22 +46,8 @@ CLAIMS = (
         "not in the text",
         unknown("the paper names neither the day nor the homes", "each hour of a year, SimBench"),
     ),
-    share(
-        "4.1",
-        "sellers' gain over the feed-in tariff",
-        SELLER_GAIN,
-        lambda studies: numbers(studies, "auction", "gains", "sellers"),
-        shape=lambda ours: ours > 0,
-        chosen=CHOSEN,
-    ),
-    share(
-        "4.1",
-        "buyers' saving against the retail tariff",
-        BUYER_GAIN,
-        lambda studies: numbers(studies, "auction", "gains", "buyers"),
-        shape=lambda ours: ours > 0,
-        chosen=CHOSEN,
-    ),
+    _gain("sellers' gain over the feed-in tariff", SELLER_GAIN),
+    _gain("buyers' saving against the retail tariff", BUYER_GAIN),
     PaperClaim(
         "4.1",
         "the market runs as a contract on a private Ethereum chain",
@@ -71,11 +63,17 @@ CLAIMS = (
     PaperClaim(
         "3.3.2",
         "approvals of half of the delegates are enough for a block",
-        "yes",
-        from_claim(
-            "delegates",
-            "approvals of half of the delegates are enough for a block",
-            lambda studies: not numbers(studies, "delegates", "halves_fork", "paper"),
+        "yes, not counting the proposer",
+        by_construction(
+            "N/2 of the other delegates and the proposer are always a strict majority",
+            on_stand_in(
+                from_claim(
+                    "delegates",
+                    "approvals of half of the delegates are enough for a block",
+                    lambda studies: not numbers(studies, "delegates", "halves_fork", "paper"),
+                ),
+                "untested, because our profile omits the paper's exchange of hashes",
+            ),
         ),
     ),
     PaperClaim(
@@ -91,26 +89,38 @@ CLAIMS = (
         "4.2, figure 3",
         "with elections by score, malicious delegates stay below half for 24 rounds",
         "never above 50 %",
-        compare_with_control(
-            lambda studies: numbers(studies, "delegates", "highest", SOON),
-            lambda highest: highest <= 0.5,
-            lambda highest: f"at most {percent(highest)} in any sample",
-            Control(
-                "delegates drawn by lot, with the same bans",
-                lambda studies: numbers(studies, "delegates", "highest", SOON_BY_LOT),
+        on_stand_in(
+            compare_with_control(
+                lambda studies: numbers(studies, "delegates", "highest", SOON),
+                lambda highest: highest <= 0.5,
+                lambda highest: f"at most {percent(highest)} in any sample",
+                Control(
+                    "delegates drawn by lot, with the same bans",
+                    lambda studies: numbers(studies, "delegates", "highest", SOON_BY_LOT),
+                ),
+                chosen="we assume an election in every round, and that a malicious delegate is "
+                "always banned and is honest after its ban",
             ),
-            chosen="we assume that a malicious delegate is always banned, and is honest after its "
-            "ban",
+            ONE_READING,
         ),
     ),
     PaperClaim(
         "4.2, figure 3",
         "malicious delegates stay below half even if nodes stay malicious permanently",
-        "never above 50 %",
-        from_claim(
-            "delegates",
-            "share if nodes stay malicious permanently",
-            lambda studies: max(_median(studies, LITERAL)) <= 0.5,
+        "never above 50 %; the text does not say which nodes can turn, or for how long",
+        on_stand_in(
+            compare_with_control(
+                lambda studies: max(_median(studies, SEATED)),
+                lambda peak: peak <= 0.5,
+                lambda peak: f"the median peaks at {percent(peak)} if only seated delegates turn",
+                Control(
+                    "delegates drawn by lot, with the same bans",
+                    lambda studies: max(_median(studies, SEATED_BY_LOT)),
+                ),
+                chosen="our reading decides the result: if all 150 nodes can turn, only 12 stay "
+                "honest, and no election could keep the share below half",
+            ),
+            ONE_READING,
         ),
     ),
     PaperClaim(
@@ -162,18 +172,20 @@ WANG24 = Paper(
         "prices": "feed-in 0.45 and retail 0.67 yuan/kWh, section 4.1",
         "loads and generation": (
             "SimBench profiles of 2016, scaled to a generation-to-load ratio of 0.68, which "
-            "follows from the paper's two gains"
+            "is fitted to the paper's two gains"
         ),
         "delegates": "150 nodes, 50 delegates, 10 % turn malicious per round; 100 samples",
     },
     readings={
-        "The second stage is meant to trade after all compatible quotes have been matched.": (
+        "The second stage refers to the mean price, but the traders' new quotes are not given.": (
             "each order has a quote and a private limit; the second stage trades within the limits"
         ),
-        "Half of the approvals commit a block, so two halves can commit different blocks without "
-        "any Byzantine fault.": "delegates commit blocks as in PBFT",
-        "Whether a malicious node becomes honest again is left open, and decides the result.": (
-            "we simulate both readings; in one, a node is honest again after six elections"
+        "Delegates compare hashes of their results before they vote on a block.": (
+            "the profile `paper` counts the votes as the text does, but omits that comparison"
+        ),
+        "Which nodes can turn malicious, and for how long, is left open and decides the result.": (
+            "we simulate three readings: all nodes until a ban of six elections ends, all nodes "
+            "permanently, and only seated delegates permanently"
         ),
         "The weights of the score have no values, and equation (2) can be negative.": (
             "both weights are one half, and the reputation stops at 0"
@@ -185,5 +197,6 @@ WANG24 = Paper(
     shown=(
         ("Section 4.1", "auction", "days"),
         ("Figure 3", "delegates", "shares"),
+        ("Figure 3, in another reading", "delegates", "seated"),
     ),
 )
