@@ -1,4 +1,4 @@
-"""Protocols as published, with the subset of `ConsensusProtocol` that the simulator needs."""
+"""Our readings of published protocols, with the simulator's subset of `ConsensusProtocol`."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class PaperView:
 
 
 class PaperSdbft:
-    """SDBFT as published."""
+    """Our reading of SDBFT."""
 
     name = "sdbft"
     finality = Finality.SYNCHRONOUS

@@ -158,7 +158,7 @@ class PlainSubject(Subject):
 
 
 class PaperSubject(PbftSubject):
-    """SDBFT or composite-score DPoS as published."""
+    """SDBFT or composite-score DPoS in the profile `paper`."""
 
     protocols = PAPERS
 

@@ -178,7 +178,7 @@ class DelegateResults:
                 "seated",
                 "Malicious delegates if only seated delegates can turn",
                 "Medians. A node that has turned stays malicious. Either the score or the bans "
-                "keep the share below half for 24 rounds.",
+                "keep the share below half for 24 rounds. The two curves by score nearly coincide.",
                 ("round", "share of all delegates (%)"),
                 [
                     Line(name.split(": ")[1], rounds, (100 * self.median(name)).tolist(), colour)
