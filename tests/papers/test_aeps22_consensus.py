@@ -7,6 +7,7 @@ are compared, and messages exactly.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection
 
 import pytest
@@ -209,6 +210,16 @@ def test_an_equivocating_leader_forks_only_followers_that_accept_both_results(
     assert count_committed_results(PAPER, right, chosen) == 2
     assert count_committed_results(PAPER, right, chosen, market.solve_and_compare) == 1
     assert count_committed_results(HARDENED, right, chosen) == 1
+
+
+def test_forks_after_late_messages_are_outside_the_paper_s_assumption() -> None:
+    """Section 2.2 assumes synchrony."""
+    words = ["lab", "consensus", "sdbft", "--profile", "paper", "--seeds", "7:10", "--json"]
+    report = json.loads(CliRunner().invoke(app, words).stdout)
+    assert report["violations"] == []
+    assert {finding["property"] for finding in report["outside_model"]} == {
+        "state machine agreement"
+    }
 
 
 # On a ledger
