@@ -23,7 +23,7 @@ from gridpact.lab.simulator.host import Violation
 from gridpact.lab.simulator.orders import search
 from gridpact.lab.simulator.orders.start_states import FIRST, beginnings_of
 from gridpact.lab.simulator.paper_protocols import PAPERS
-from gridpact.lab.studies.delegates.partition import PARTITION_US, run_partition
+from gridpact.lab.studies.delegates.partition import PARTITION_US, halves_fork, run_partition
 from gridpact.lab.studies.replicas import SECOND_US
 
 PAPER: Any = PAPERS["score-dpos"]
@@ -127,3 +127,12 @@ def test_the_explored_group_outlives_a_crash() -> None:
     """Three delegates would not, because the proposer needs both other votes."""
     assert {search(PAPER, start, 1).rule for start in beginnings_of(PAPER).values()} == {""}
     assert search(PAPER, beginnings_of(PAPERS["sdbft"])[FIRST], 1).rule != ""
+
+
+def test_the_halves_fork_if_the_proposer_counts_itself(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This mutant shows that the study's check can fail."""
+    assert not halves_fork(PAPER)
+    for name in ("_count", "_is_signed"):
+        monkeypatch.delattr(PAPER.replica_kind, name)
+    monkeypatch.setattr(type(PAPER), "proves", staticmethod(lambda *_: True))
+    assert halves_fork(PAPER)

@@ -77,4 +77,4 @@ class PaperScoreDpos(PaperSdbft):
 
 
 PAPERS = {paper.name: paper for paper in (PaperSdbft(), PaperScoreDpos())}
-"""Published protocols, keyed by name."""
+"""Our readings of published protocols, keyed by name."""

@@ -160,7 +160,7 @@ IN_TIME_OF_FOUR = {
 }
 """The same for the vote of [WANG24], under which three delegates cannot outlive a crash.
 
-`LEFT` cannot be set up among four, because `b` and one twin are too few to change the leader.
+`LEFT` is built for three delegates, and has no counterpart here.
 """
 FIVE = StartState("abcdea", _two_blocks, "a", cut=((0, 3), (0, 4), (1, 5), (2, 5), (0, 5)))
 """Equivocating twins in a group of five, where a majority is smaller than a PBFT quorum."""

@@ -42,5 +42,7 @@ def halves_fork(protocol: Kind) -> bool:
     try:
         run_partition(world, HALF)
     except Violation as violation:
-        return violation.rule == "state machine agreement"
+        if violation.rule != "state machine agreement":
+            raise  # The run has ended before it could fork.
+        return True
     return False
