@@ -25,11 +25,13 @@ from gridpact.lab.faulty_providers import KINDS
 from gridpact.lab.simulator.schedule import PROTOCOLS
 
 ROOT = Path(__file__).resolve().parents[2]
+MARKET = "Run the paper's market"
 KEYS = ("xiong23", "wang24", "sun23", "cesdt23", "aeps22")
 CHOICES = {
     "name": STUDIES,
     "protocol": PROTOCOLS,
     "--certificates": SCHEMES,
+    "--child-engine": ENGINES,
     "--engine": ENGINES,
     "--market": MARKETS,
     "--paper": PAPERS,
@@ -58,16 +60,16 @@ def read_page(key: str) -> str:
     return (ROOT / "docs" / "papers" / f"{key}.md").read_text("utf-8")
 
 
-def read_example(key: str) -> str:
-    """Return the command under a page's heading "Try it"."""
-    (line,) = re.findall(r"## Try it\n```\n(.+)\n```", read_page(key))
+def read_example(key: str, heading: str = "Try it") -> str:
+    """Return the command under a heading of a page."""
+    (line,) = re.findall(rf"## {heading}\n+```\n(.+)\n```", read_page(key))
     return line
 
 
 def list_commands(key: str) -> list[str]:
     """List a page's commands, and complete those that it gives only as options."""
     page, example = read_page(key), read_example(key)
-    commands = [example, *re.findall(r"`(gridpact [^`]+)`", page)]
+    commands = [example, read_example(key, MARKET), *re.findall(r"`(gridpact [^`]+)`", page)]
     founding = re.findall(r"\| \[?Yes[^|]*, with (`--[^|]+) \|$", page, re.MULTILINE)
     for options in re.findall(r"`(--[^`]+)`", page):
         is_founding = any(f"`{options}`" in cell for cell in founding)
@@ -101,6 +103,8 @@ def find_wrong_words(line: str) -> list[str]:
 def is_valid(parameter: str, value: str) -> bool:
     if parameter in CHOICES:
         return all(choice in CHOICES[parameter] for choice in value.split(","))
+    if (parameter, value) == ("scenario", "aeps22"):
+        return True
     return bool(FREE_VALUE.fullmatch(value)) or (ROOT / value).is_file()
 
 
@@ -119,8 +123,9 @@ def test_every_command_and_module_of_a_page_exists(key):
 
 
 @pytest.mark.parametrize("key", KEYS)
-def test_the_readme_has_the_example_of_each_page(key):
-    assert f"`{read_example(key)}`" in (ROOT / "README.md").read_text("utf-8")
+@pytest.mark.parametrize("heading", ["Try it", MARKET])
+def test_the_readme_has_the_examples_of_each_page(key, heading):
+    assert f"`{read_example(key, heading)}`" in (ROOT / "README.md").read_text("utf-8")
 
 
 @pytest.mark.parametrize(

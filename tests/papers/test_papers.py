@@ -31,8 +31,8 @@ from gridpact.lab.studies.papers.claims import (
     from_claim,
     from_numbers,
     not_simulated,
+    on_own_design,
     on_stand_in,
-    share,
     unknown,
 )
 from gridpact.lab.studies.papers.study import PAPERS, STUDIES, study_of
@@ -90,14 +90,6 @@ def test_a_claim_is_reproduced_only_if_its_control_fails_the_same_test(
     assert (finding.control, finding.control_result) == ("no market", result)
 
 
-@pytest.mark.parametrize(("ours", "verdict"), [(0.6, Verdict.SHAPE), (-0.1, Verdict.UNKNOWN)])
-def test_a_share_from_our_own_inputs_neither_reproduces_nor_refutes_a_claim(
-    ours: float, verdict: Verdict
-) -> None:
-    claim = share("4", "pay", 0.6, lambda _: ours, shape=lambda paid: paid > 0, chosen="our loads")
-    assert claim.answer({}).verdict == verdict
-
-
 def test_a_claim_without_a_control_is_at_best_shape_only() -> None:
     study = Study("one", "", "", [], {}, [Claim("a", "17", "17", "none"), Claim("b", "1", "2", "")])
     assert from_claim("one", "a")({"one": study}) == Finding("17", "none", Verdict.SHAPE)
@@ -124,6 +116,17 @@ def test_a_restated_rule_is_never_reproduced_but_can_fail(
 def test_stand_in_data_cannot_refute_a_claim(holds: bool, verdict: Verdict) -> None:
     finding = on_stand_in(from_numbers(lambda _: "3", lambda _: holds))({})
     assert (finding.verdict, finding.ours) == (verdict, "3")
+
+
+def test_a_failed_reading_is_named() -> None:
+    finding = on_stand_in(from_numbers(lambda _: "3", lambda _: False), "our reading")({})
+    assert (finding.verdict, finding.gap.partition(";")[0]) == (Verdict.UNKNOWN, "our reading")
+
+
+@pytest.mark.parametrize("holds", [True, False])
+def test_a_design_of_ours_is_no_evidence_either_way(holds: bool) -> None:
+    finding = on_own_design("our rule", from_numbers(lambda _: "3", lambda _: holds))({})
+    assert finding == Finding("3", "our rule", Verdict.UNKNOWN)
 
 
 def test_a_claim_without_a_result_states_the_reason() -> None:
@@ -209,29 +212,32 @@ def judge(studies: dict[str, Study], claim: str) -> Verdict:
     return stated.answer(studies).verdict
 
 
-@pytest.mark.parametrize("profile", ["paper", "hardened"])
 @pytest.mark.parametrize(
-    ("key", "is_right", "verdict"),
-    [("rounds", False, Verdict.NOT), ("controls", True, Verdict.SHAPE)],
+    ("profile", "verdict"), [("paper", Verdict.NOT), ("hardened", Verdict.BY_CONSTRUCTION)]
 )
-def test_one_profile_is_enough_to_lower_a_verdict(
-    studies: dict[str, Study], profile: str, key: str, is_right: bool, verdict: Verdict
+def test_only_the_profile_paper_decides_a_verdict(
+    studies: dict[str, Study], profile: str, verdict: Verdict
 ) -> None:
     study = studies["byzantine"]
     rounds = [
-        result | {"right": is_right} if result["profile"] == profile else result
-        for result in study.numbers[key]
+        result | {"right": False} if result["profile"] == profile else result
+        for result in study.numbers["rounds"]
     ]
-    changed = replace(study, numbers={**study.numbers, key: rounds})
+    changed = replace(study, numbers={**study.numbers, "rounds": rounds})
     assert judge({"byzantine": changed}, "a crashed leader is replaced") == verdict
 
 
-@pytest.mark.parametrize("key", ["winners_plain", "winners_plain_hardened"])
-def test_elections_without_a_winner_are_not_even(studies: dict[str, Study], key: str) -> None:
+@pytest.mark.parametrize(
+    ("key", "verdict"),
+    [("winners_plain", Verdict.UNKNOWN), ("winners_plain_hardened", Verdict.SHAPE)],
+)
+def test_only_the_papers_elections_decide_whether_they_are_even(
+    studies: dict[str, Study], key: str, verdict: Verdict
+) -> None:
     study = studies["consensus"]
     results = study.numbers["numbers"]
     changed = replace(study, numbers={"numbers": results | {key: dict.fromkeys(results[key], 1)}})
-    assert judge({"consensus": changed}, "plain Raft elects") == Verdict.NOT
+    assert judge({"consensus": changed}, "plain Raft elects") == verdict
 
 
 def test_plain_raft_is_uneven_on_some_slower_networks() -> None:
@@ -240,16 +246,16 @@ def test_plain_raft_is_uneven_on_some_slower_networks() -> None:
     assert sum(won.values()) == ELECTIONS
     results = {f"winners_{kind}": won for kind in ("plain", "plain_hardened", "weighted")}
     study = Study("consensus", "", "", [], {"numbers": results})
-    assert judge({"consensus": study}, "plain Raft elects") == Verdict.NOT
+    assert judge({"consensus": study}, "plain Raft elects") == Verdict.UNKNOWN
 
 
 @pytest.mark.parametrize("kind", ["both are honest", "both give zeros"])
-def test_one_misjudged_answer_refutes_the_comparison_of_providers(kind: str) -> None:
+def test_one_misjudged_answer_leaves_the_comparison_of_providers_untested(kind: str) -> None:
     study = STUDIES["tracing"]()
     assert judge({"tracing": study}, "two providers") == Verdict.SHAPE
     told = study.numbers["told"]
     told[kind] = replace(told[kind], double=not told[kind].double)
-    assert judge({"tracing": study}, "two providers") == Verdict.NOT
+    assert judge({"tracing": study}, "two providers") == Verdict.UNKNOWN
 
 
 @search

@@ -198,12 +198,3 @@ def percent(share: float) -> str:
     ['\N{MINUS SIGN}7.6', '%']
     """
     return f"{100 * share:.1f}{SPACE}%".replace("-", MINUS)
-
-
-def points(difference: float) -> str:
-    """Format the difference of two fractions in percentage points.
-
-    >>> points(0.0123)
-    '+1.2 points'
-    """
-    return f"{100 * difference:+.1f} points".replace("-", MINUS)

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Any, Generic, TypeVar
 
-from gridpact.lab.studies.page import Claim, Study, percent, points
+from gridpact.lab.studies.page import Claim, Study
 
 Studies = Mapping[str, Study]
 """Results of the studies, by name."""
@@ -297,29 +297,3 @@ def from_numbers(
         return Finding(ours(studies), otherwise, Verdict.NOT)
 
     return answer
-
-
-def share(
-    place: str,
-    claim: str,
-    theirs: float,
-    ours: Callable[[Studies], float],
-    *,
-    shape: Callable[[float], bool],
-    chosen: str,
-) -> PaperClaim:
-    """Return a claim whose number is a fraction that depends on our inputs: at best "shape only".
-
-    For the same reason, a result that disagrees leaves the claim untested.
-
-    Args:
-        shape: tests whether our number agrees qualitatively.
-        chosen: our own assumption that determines the number.
-    """
-
-    def answer(studies: Studies) -> Finding:
-        value = ours(studies)
-        verdict = Verdict.SHAPE if shape(value) else Verdict.NOT
-        return Finding(percent(value), f"{points(value - theirs)}; {chosen}", verdict)
-
-    return PaperClaim(place, claim, percent(theirs), on_stand_in(answer))
