@@ -70,7 +70,7 @@ class TieRule(IntEnum):
     PRO_RATA = 1
     """Fill in proportion to energy, by largest remainder, so that no member is always first."""
     TIME = 2
-    """Fill by signed submission time, then by id, as in the queue of [WANG24]."""
+    """Fill by signed submission time, then by id."""
 
 
 class Settlement(IntEnum):

@@ -30,7 +30,7 @@ SIZES = (1_000, 10_000, 100_000, 500_000)
 
 FEED_IN_MICRO_PER_KWH = 450_000
 RETAIL_MICRO_PER_KWH = 670_000
-"""Quotes lie between the feed-in and retail tariffs. Source: [WANG24], section 4.1."""
+"""The tariffs of [WANG24], section 4.1. Our quotes lie between them."""
 
 
 def random_book(orders_per_side: int, seed: int) -> tuple[Orders, Orders]:

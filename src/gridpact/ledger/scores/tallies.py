@@ -102,7 +102,8 @@ def count_delegates(candidates: Sequence[str], electors: Sequence[Elector]) -> C
 
     A member without a ballot votes for the validators with the best conduct.
 
-    Source: [WANG24], 3.3.2. Ours: the number of delegates, and the ties.
+    Source: [WANG24], 3.3.2. Ours: the number of delegates, the ties, and conduct in place of a
+    candidate's own score.
     """
     # Before the first contract, no ballot and no choice of a validator would count.
     voters = electors

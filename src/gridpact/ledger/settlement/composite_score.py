@@ -14,7 +14,7 @@ from gridpact.core.units import PERMILLE, floor_divide
 from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO, PartMicro
 
 REPUTATION_PERMILLE = 500
-"""Weight alpha of the reputation. Ours: the paper prints no value."""
+"""Weight alpha of the reputation. Ours: our copy of the paper gives no value."""
 
 
 class RoundEnergy(Wire, frozen=True):

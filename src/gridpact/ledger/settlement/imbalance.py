@@ -128,7 +128,7 @@ def imbalance_line(
     A surplus earns the feed-in tariff, and a shortfall costs the retail tariff. With a negative
     `correction`, the line reverses the amount previously billed for these readings.
 
-    Source: [WANG24], section 4.1, outside options of both sides.
+    Source: [WANG24], section 4.1, the tariffs of its control group. Ours: their use for imbalances.
     """
     imbalance_wh = metered_net_wh(readings) - contracted_net_wh(contracts)
     if imbalance_wh == 0:

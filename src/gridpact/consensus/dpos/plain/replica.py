@@ -1,6 +1,6 @@
 """A delegate of classic DPoS. `PROTOCOL.md` in the parent folder has its rules and known gaps.
 
-Source: [WANG24], 3.3.1, and [SUN23], 3.2, which both use DPoS as a baseline. The details are ours.
+Source: [WANG24], 4.2, and [SUN23], 3.2, which both use DPoS as a baseline. The details are ours.
 """
 
 from __future__ import annotations

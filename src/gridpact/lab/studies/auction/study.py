@@ -41,9 +41,10 @@ LABELS = {"all ask as much": "all use the same markup"}
 LEAD = (
     "Claims of Wang et al. (2024), section 4.1, simulated on each day of a year. The feed-in "
     "price is 0.45 and the retail price 0.67 yuan/kWh, and the two-stage auction clears every "
-    "hour. The paper does not name its day or homes, so we use SimBench profiles. Their ratio of "
-    "generation to load is fitted to the two published gains, so no gain on this page is evidence "
-    "for or against the paper. With truthful quotes, the second stage never trades."
+    "hour. Our copy names the paper's data sets, but not its day or series, so we use SimBench "
+    "profiles. Their ratio of generation to load is fitted to the two published gains, so no gain "
+    "on this page is evidence for or against the paper. If all traders quote the grid's "
+    "prices, the second stage never trades."
 )
 
 
@@ -71,9 +72,10 @@ def study_of(
         ),
         Claim(
             "ratio of generation to load on that day",
-            "not printed",
+            "not in our copy",
             f"{implied_ratio():.2f}, fitted",
-            "the two gains imply it if all trades are at the midpoint of the grid's prices",
+            "the two gains imply it if they refer to totals, and all trades are at the midpoint "
+            "of the grid's prices",
         ),
         Claim(
             "gains if all traders quote at random",

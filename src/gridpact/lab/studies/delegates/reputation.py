@@ -3,7 +3,7 @@
 Source: [WANG24], 4.2: 150 nodes, 50 delegates, 24 rounds, and each honest node turns malicious with
 a probability of 10 % per round. Scores and elections are those of the ledger. Ours: the traded
 volumes, the share that malicious nodes deliver, their certain detection for a ban, and an election
-in every round. The text leaves open which nodes can turn, and for how long; see `Rules`.
+in every round. Our copy leaves open which nodes can turn, and for how long; see `Rules`.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class Rules:
     heals: bool = False
     """Whether a banned node is honest again after its ban."""
     by_score: bool = True
-    """If false, the nodes with the most energy are elected once, as in plain DPoS."""
+    """If false, the nodes with the most energy are elected once, which is our plain DPoS."""
     by_queue: bool = False
     """Whether a malicious delegate is detected only when it proposes a block, and elections are
     held only after every delegate has had its turn.

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 SEEDS = 100
 """Number of samples behind the medians and bands."""
 BANNED = 6
-"""Ban length in elections: the paper's K, whose value it does not print."""
+"""Ban length in elections: the paper's K, whose value our copy does not give."""
 BANS = (1, 3, 6, 9, 12, 15, 18)
 BAND = (5, 95)
 """Percentiles that enclose 90 % of the samples."""
@@ -110,7 +110,7 @@ class DelegateResults:
             ),
             Claim(
                 "share if nodes stay malicious permanently",
-                "never above 50 %; the text does not say which nodes can turn, or for how long",
+                "never above 50 %; our copy does not say which nodes can turn, or for how long",
                 f"if only seated delegates can turn, the median peaks at {seated}, and "
                 f"{percent(crossing)} of the samples exceed half; if all nodes can, it reaches "
                 f"50 % {_round(literal)}",
@@ -119,7 +119,7 @@ class DelegateResults:
             ),
             Claim(
                 "share if a malicious delegate is detected only when it proposes a block",
-                "not given; the experiment does not say when it detects or elects",
+                "not given; our copy does not say when the experiment detects or elects",
                 f"reaches 50 % {_round(queue)}, and peaks at {percent(queue.max())}",
                 "this is our reading of the queue in 3.3.2: one proposal per round exposes too "
                 "few delegates, and the next election comes too late",
@@ -128,7 +128,8 @@ class DelegateResults:
                 "share of malicious delegates with plain DPoS",
                 "much higher from the start, and growing",
                 f"{percent(plain[0])} at the start, {percent(plain[-1])} in the last round",
-                "our nodes have no record yet, so both elections start at the same share",
+                "our nodes have no record yet, so both elections start at the same share; our "
+                "plain DPoS never replaces a delegate, so its share must grow",
             ),
         ]
 
@@ -149,9 +150,7 @@ class DelegateResults:
             if variant in {SOON, LITERAL}:
                 edges = np.percentile(100 * self.shares[variant], BAND, axis=0)
                 lines += [Line("", rounds, edge.tolist(), colour, dashed=True) for edge in edges]
-        lines.append(
-            Line("upper limit claimed by the paper", rounds, [50] * ROUNDS, "grid", dashed=True)
-        )
+        lines.append(Line("not exceeded in the paper", rounds, [50] * ROUNDS, "grid", dashed=True))
         return [
             draw_lines(
                 "shares",
@@ -165,7 +164,8 @@ class DelegateResults:
                 "controls",
                 "Elections by score and by lot",
                 "Medians. With bans, after which nodes are honest again, a lottery also stays "
-                "below half. Without bans, only the score holds malicious nodes back.",
+                "below half. Without bans, only the score holds malicious nodes back, because we "
+                "assume that they default on their contracts.",
                 ("round", "share of all delegates (%)"),
                 [
                     Line(label, rounds, (100 * self.median(variant)).tolist(), colour)
@@ -243,7 +243,7 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
     lead = (
         f"A simulation of the claims of Wang et al. (2024), section 4.2: {NODES} nodes elect "
         f"{DELEGATES} delegates by composite score for {ROUNDS} rounds, and each honest node "
-        f"turns malicious with a probability of {percent(TURNS)} per round. The text leaves "
+        f"turns malicious with a probability of {percent(TURNS)} per round. Our copy leaves "
         "open which nodes can turn and for how long, so we compare several readings. Unless "
         "stated otherwise, we hold an election in every round. This is a model of "
         "reputation; it does not show how Byzantine delegates affect a chain."

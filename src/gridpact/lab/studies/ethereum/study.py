@@ -35,8 +35,8 @@ NODES = {True: "anvil, a local node", False: "titanoboa, in process"}
 LEAD = (
     "Wang et al. (2024), section 4.1, run their market as a contract on a private Ethereum "
     "chain, for four sellers, three buyers and 24 hours. This study implements the two-stage "
-    "auction and its settlement as a Vyper contract and compares it with gridpact. The paper "
-    "does not print its day, so we picked the day of a year whose gains are closest to the "
+    "auction and its settlement as a Vyper contract and compares it with gridpact. Our copy "
+    "does not name the day, so we picked the day of a year whose gains are closest to the "
     "paper's. These gains are therefore fitted, and no evidence for or against the paper."
 )
 PICKED = "not compared, because we picked the day for these gains"

@@ -43,8 +43,8 @@ CLAIMS = (
     PaperClaim(
         "4.1",
         "hourly loads of three buyers and generation of four sellers",
-        "not in the text",
-        unknown("the paper names neither the day nor the homes", "each hour of a year, SimBench"),
+        "from the data sets ElectricityLoadDiagrams and NREL",
+        unknown("our copy names neither the day nor the series", "each hour of a year, SimBench"),
     ),
     _gain("sellers' gain over the feed-in tariff", SELLER_GAIN),
     _gain("buyers' saving against the retail tariff", BUYER_GAIN),
@@ -81,7 +81,7 @@ CLAIMS = (
         "delegates agree on the paths that traded energy takes",
         "yes",
         unknown(
-            "the paper names a routing algorithm, but gives neither its steps nor a result",
+            "the paper gives no routing algorithm, and leaves it to further research",
             "cheapest paths with spare capacity, as in `gridpact market route`",
         ),
     ),
@@ -99,7 +99,8 @@ CLAIMS = (
                     lambda studies: numbers(studies, "delegates", "highest", SOON_BY_LOT),
                 ),
                 chosen="we assume an election in every round, and that a malicious delegate is "
-                "always banned and is honest after its ban",
+                "always banned and is honest after its ban; with our reading of the queue in "
+                "3.3.2, the share exceeds half",
             ),
             ONE_READING,
         ),
@@ -107,7 +108,7 @@ CLAIMS = (
     PaperClaim(
         "4.2, figure 3",
         "malicious delegates stay below half even if nodes stay malicious permanently",
-        "never above 50 %; the text does not say which nodes can turn, or for how long",
+        "never above 50 %; our copy does not say which nodes can turn, or for how long",
         on_stand_in(
             compare_with_control(
                 lambda studies: max(_median(studies, SEATED)),
@@ -127,8 +128,9 @@ CLAIMS = (
         "4.2, figure 3",
         "with plain DPoS, the share of malicious delegates keeps growing",
         "yes",
-        by_construction(
-            "nodes keep turning malicious, and our plain DPoS never replaces a delegate",
+        on_own_design(
+            "our plain DPoS never replaces a delegate, so the share must grow; our copy does not "
+            "describe the paper's",
             from_numbers(
                 lambda studies: (
                     f"{100 * _median(studies, PLAIN)[0]:.0f} to "
@@ -164,7 +166,7 @@ WANG24 = Paper(
     title="A two-stage auction, and delegates elected by score",
     lead="H. Wang, H. Qian, H. Qi, W. Zhang: An Exploration of the Optimization of Distributed "
     "Power Transaction Models Based on Blockchain. Frontiers in Artificial Intelligence and "
-    "Applications, IOS Press, 2024.\n\nHomes trade with each other at the midpoint of their "
+    "Applications, IOS Press, 2024.\n\nUsers trade with each other at the midpoint of their "
     "quotes. Members that fulfil their contracts earn a higher score, which elects the delegates "
     "that commit blocks.",
     claims=CLAIMS,
@@ -183,7 +185,7 @@ WANG24 = Paper(
         "Delegates compare hashes of their results before they vote on a block.": (
             "the profile `paper` counts the votes as the text does, but omits that comparison"
         ),
-        "Which nodes can turn malicious, and for how long, is left open and decides the result.": (
+        "Our copy leaves open which nodes can turn and for how long, which decides the result.": (
             "we simulate three readings: all nodes until a ban of six elections ends, all nodes "
             "permanently, and only seated delegates permanently"
         ),
