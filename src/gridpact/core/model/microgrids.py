@@ -31,7 +31,7 @@ Content = Annotated[int, Meta(ge=0, le=2**61)]
 class Turbine(Wire, frozen=True):
     """Gas turbine whose cost for the energy e of a period is quadratic x e^2 + linear x e.
 
-    Source: [AEPS22], eq. (3).
+    Source: [AEPS22], section 1.1.1.
     """
 
     quadratic_pico_per_wh2: Annotated[int, Meta(ge=0, le=2**20)]
@@ -41,7 +41,7 @@ class Turbine(Wire, frozen=True):
 
 
 class Storage(Wire, frozen=True):
-    """Storage unit that holds green energy only. Source: [AEPS22], eqs. (8)-(11)."""
+    """Storage unit that holds green energy only, as we read [AEPS22], section 1.1.1."""
 
     energy_max_wh: Quantity
     """Maximum energy charged or discharged per period."""
@@ -88,7 +88,7 @@ class SteppedBid(MicrogridBid, frozen=True):
 
     `green_demand_wh` is the total. `shortage_micro_per_kwh` is the penalty of the first step, which
     is the demand that no lower step covers. Without lower steps this equals a `MicrogridBid`. Ours:
-    [AEPS22] has one penalty for all green demand.
+    [AEPS22] uses one linear penalty, and allows other forms.
     """
 
     lower_steps: LowerSteps
@@ -102,7 +102,7 @@ class MicrogridTerms(Wire, frozen=True):
     retail_micro_per_kwh: list[Price]
     feed_in_micro_per_kwh: list[Price]
     fee_per_side_micro_per_kwh: Quantity
-    """Network fee that seller and buyer each pay. Source: [AEPS22], eq. (5)."""
+    """Network fee that seller and buyer each pay, as we read [AEPS22], eq. (5)."""
     end_micro_per_kwh: Quantity
     """Price of stored energy that is missing after the window."""
 

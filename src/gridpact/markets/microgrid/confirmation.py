@@ -1,6 +1,6 @@
 """Settlement of a bargain in a real market, for the energy that both meters confirm.
 
-Ours: in [AEPS22] the transfers are due whatever is delivered, and a seller compensates for a
+Ours: as we read [AEPS22], transfers are due whatever is delivered, and a seller compensates for a
 shortfall. That presumes operators who control their plants. A household's forecast is often wrong,
 so here nobody pays for energy that no meter confirms. Compensation is an option; see `deviations`.
 """

@@ -57,7 +57,7 @@ def list_shortfalls(
         agreed = agreements[buyer]
         mean = floor_divide(-agreed.transfer_nano, sum(own.energy_wh for own in agreed.purchases))
         price, sent_short_wh = max(0, mean), flow.energy_wh - sent_wh
-        # In the paper, a buyer sells what it does not use to the grid. Here the seller does.
+        # As we read the paper, a buyer sells unused energy to the grid. Here the seller does.
         resale = max(0, tariff.feed_in_micro_per_kwh)
         for debtor, creditor, side, missing_wh, loss in (
             (seller, buyer, Side.OFFER, sent_short_wh, flow.compensation_micro_per_kwh - price),

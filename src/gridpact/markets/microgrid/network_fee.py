@@ -1,6 +1,6 @@
 """The network fee of a bargain that counts it once.
 
-In [AEPS22], seller and buyer each pay the fee. A community bills it once, to the buyer. Ours: the
+In [AEPS22], seller and buyer share the fee. A community bills it once, to the buyer. Ours: the
 plan then charges half of it to each side, and the transfers pass the seller's half to the buyer.
 """
 

@@ -29,5 +29,5 @@ class Delegates(Members):
         return super().term(view, height) + height
 
     def is_quorum(self, names: Iterable[str]) -> bool:
-        """Return whether these delegates are a majority. Source: [AEPS22], 2.2, step 4."""
+        """Return whether these delegates are a majority. Source: [AEPS22], 2.2 and 3.3."""
         return majority(self.weight(names), self.total)

@@ -85,7 +85,7 @@ def case_claims(
             "rejected; the next leader solves again",
             f"rejected ({_list_verdicts(moved)}), {moved.leaders[-1]} solves again; "
             + ours(MOVED_MONEY),
-            "none",
+            "our leader falsifies its proposal; the paper's alters the block after verification",
         ),
         Claim(
             "case 2: the leader crashes",

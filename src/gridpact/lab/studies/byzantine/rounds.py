@@ -50,7 +50,7 @@ class Case:
     forged: Result | None = None
     """Tampered result that `LEADER` proposes instead of the correct one."""
     bids_with_leader: bool = False
-    """Whether bids go only to the leader, as in the paper. Otherwise every delegate knows all
+    """Whether bids go only to the leader, as we read 3.3. Otherwise every delegate knows all
     bids, as on a ledger.
     """
     solves_again: bool = False

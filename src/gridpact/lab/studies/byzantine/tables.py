@@ -65,7 +65,7 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
         ),
         rows,
         "Change of each microgrid's daily gain against the correct result, in USD. On a ledger, "
-        "delegates know all bids and reject each of these results. In the paper, bids go only to "
+        "delegates know all bids and reject each of these results. As we read it, bids go only to "
         "the leader, so a delegate notices only the omission of its own bid. Under our check "
         "of requests for a new leader, its rejection is outvoted. The paper's check may differ.",
     )

@@ -2,7 +2,7 @@
 
 Every number is from a clearing with an accepted proof.
 
-Source: [AEPS22], sections 2 and 4.1.
+Source: [AEPS22], sections 1.1 and 3.1.
 """
 
 from __future__ import annotations

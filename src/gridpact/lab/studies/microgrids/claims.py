@@ -173,7 +173,8 @@ def payment_claims(
             "none mentioned",
             f"{sum(comparison.negative for comparison in compared)} in {days} days; "
             f"{len(perfect.negative_slots)} with perfect forecasts",
-            "affected hours of the day: " + (", ".join(str(hour) for hour in hours) or "none"),
+            "eq. (18) is our reconstruction; affected hours of the day: "
+            + (", ".join(str(hour) for hour in hours) or "none"),
         ),
         Claim(
             "perfect forecasts: largest difference between rolling and whole-day transfers",

@@ -3,7 +3,7 @@
 Forecasts, proofs and settlement are the same as on the ledger. Only signatures, blocks and deposits
 are omitted, which makes it fast enough to compare the two methods over many seeds.
 
-Source: [AEPS22], sections 2 and 4.
+Source: [AEPS22], sections 1 and 3.
 """
 
 from __future__ import annotations

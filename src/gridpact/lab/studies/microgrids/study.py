@@ -282,7 +282,7 @@ def _transfers(window: MicrogridWindow, paid: Payments, green: Bargain) -> Table
             "whole day at once, USD",
         ),
         [(name, *map(_money, amounts)) for name, *amounts in rows],
-        "The paper settles each hour by that hour's part of the two plans. Plans of equal cost "
+        "In our reading, each hour is settled by its part of the two plans. Plans of equal cost "
         "can place their savings in different hours, and the proposer chooses among them. The "
         "drop in remaining savings from one hour to the next depends only on optimal costs. "
         "Daily transfers with perfect forecasts, positive for a receiver:",

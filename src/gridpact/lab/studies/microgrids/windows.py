@@ -39,7 +39,7 @@ class SolvedWindow:
 def random_bids(
     microgrids: int, periods: int, seed: int, energy_wh: int = ENERGY_WH
 ) -> tuple[MicrogridTerms, list[MicrogridBid]]:
-    """Draw terms and bids like those of [AEPS22], with two load peaks, PV, wind and storage.
+    """Draw terms and bids of our own design, with two load peaks, PV, wind and storage.
 
     Loads are 2..9 times `energy_wh` in an hour, generation up to 14 times.
     """

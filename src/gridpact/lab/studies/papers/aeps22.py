@@ -227,7 +227,7 @@ CLAIMS = (
                     max(_rolling_gains(studies)) - min(_rolling_gains(studies)) < GAIN_SPREAD_MAX
                 ),
                 STAND_IN,
-                otherwise="the paper and the ledger clear hourly, and each hour's bargain ignores "
+                otherwise="as we read the paper's hourly clearing, each hour's bargain ignores "
                 "how earlier trades changed the storage levels; gains are against a stand-in day "
                 "without trade, with perfect forecasts",
             )
@@ -408,8 +408,8 @@ AEPS22 = Paper(
         "messages": "10 ms each, in a simulated network",
     },
     readings={
-        "An hour's price follows from the logarithm in (18), which is undefined if storage makes "
-        "that hour's surplus negative.": (
+        "As we reconstruct (18), an hour's price follows from a logarithm that is undefined if "
+        "storage makes that hour's surplus negative.": (
             "we use the closed form, in which all microgrids share the loss equally"
         ),
         "Our copy lacks (19), and does not show whether a buyer pays for undelivered energy for "

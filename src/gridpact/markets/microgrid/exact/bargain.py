@@ -50,7 +50,7 @@ def savings_pico(before: Sequence[int], after: Sequence[int]) -> list[int]:
     reached, it gives the savings of the period between them. These sum to the whole day's savings,
     which the first periods of rolling windows need not.
 
-    Source: [AEPS22], eq. (13). Ours: the second use; the paper pays by first periods.
+    Source: [AEPS22], eq. (13). Ours: the second use; we read (18) as paying by first periods.
     """
     return [first - second for first, second in zip(before, after, strict=True)]
 

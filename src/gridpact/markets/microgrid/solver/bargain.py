@@ -116,7 +116,7 @@ def clear_microgrids(
         SolveError: no solver reaches the tolerances.
 
     Source: [AEPS22], eqs. (13)-(18). Ours: the closed form of (18); weights; transfers of periods
-    by the same rule, which the paper's logarithm does not define where a period's part of the
+    by the same rule, which (18), as we read it, does not define where a period's part of the
     surplus is negative.
     """
     shares = _shares(weights, len(bids))

@@ -1,7 +1,7 @@
 """Rolling-horizon market: clear the rest of the day before each period, and execute the first.
 
 With perfect forecasts, the executed plan costs the same as one clearing of the whole day. A
-period's transfers are computed in two ways: from the first periods of both plans, as in the paper,
+period's transfers are computed in two ways: from the first periods of both plans, as we read (18),
 and from the remaining value of trade before and after. Only the second sums to the day's shares.
 """
 
@@ -38,7 +38,7 @@ class RollingDay:
     costs: FloatArray
     """Shape (M, T): costs of the executed periods, before transfers."""
     transfers: FloatArray
-    """Transfers by the paper's rule, shape (M, T): each clearing shares its first period's surplus.
+    """Transfers as we read (18), shape (M, T): each clearing shares its first period's surplus.
 
     Source: [AEPS22], after eq. (18).
     """
