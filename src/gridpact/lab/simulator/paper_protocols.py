@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from gridpact.consensus.configuration import Configuration
 from gridpact.consensus.dpos.paper import PaperScoreReplica
@@ -53,7 +53,7 @@ class PaperSdbft:
     finality = Finality.SYNCHRONOUS
     promises = NoSignState()
     view = PaperView
-    proves = staticmethod(proves)
+    proves: Callable[[bytes, bytes, bytes, Configuration, Verifier], bool] = staticmethod(proves)
     replica_kind = SdbftReplica
     patience_ms = 1_000
     """Leader timeout, equal to that of the hardened profile."""
