@@ -143,8 +143,14 @@ def _links(tokens: Sequence[Token]) -> list[tuple[str, str]]:
 def _write_fence(
     _: RendererHTML, tokens: Sequence[Token], place: int, options: OptionsDict, env: EnvType
 ) -> str:
-    """Render a code block; shell prompts are drawn by CSS so that they are not copied."""
+    """Render a formula or a code block; CSS draws shell prompts, so that they are not copied."""
     content = tokens[place].content
+    if tokens[place].info == "math":
+        # Its tables take a while to load, and only the papers' pages need them.
+        from latex2mathml.converter import convert
+
+        # Browsers show MathML without a script, and so also offline.
+        return tag("div", Html(convert(content, display="block")), class_="scroll") + "\n"
     if not content.startswith("$ "):
         return tag("pre", tag("code", content)) + "\n"
     shown = (
