@@ -148,7 +148,7 @@ def test_delegates_reject_duplicate_and_forged_bids(market: Market, right: Resul
 def test_bids_that_only_the_leader_knows_can_be_left_out(
     market: Market, profile: str, left_out: str
 ) -> None:
-    """In the paper, bids go only to the leader. Nobody notices that the bid of microgrid 1 is
+    """Here bids go only to the leader. Nobody notices that the bid of microgrid 1 is
     missing, and only microgrid 3 notices its own. Under our rules, its rejection is outvoted.
     """
     forged = market.solve(left_out)
