@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import numpy as np
 
+from gridpact.apps.api.frame_files import use_python_names
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.carbon import FlowToTrace, SolvedFlow, Trace
@@ -163,17 +164,9 @@ def trace(
         meters=(meters, str),
         stores=(stores, Iterable),
     )
-    try:
+    with use_python_names():
         series = _series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
         parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
-    except InputError as error:
-        # Report command-line option names as Python argument names.
-        raise InputError(
-            [
-                Problem(problem.where.removeprefix("--"), problem.message)
-                for problem in error.problems
-            ]
-        ) from error
     return CarbonTrace(join_parts(parts), series.hours, tuple(series.left_out))
 
 

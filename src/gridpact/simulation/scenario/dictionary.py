@@ -18,6 +18,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.file_format import UNITS
+from gridpact.energy.tables.data_frames import convert_frame
 from gridpact.simulation.scenario.tariffs import SERIES_KEYS
 
 DICTIONARY = Path("scenario")
@@ -59,7 +60,7 @@ def _write_prices(table: dict[str, Any], file: Path) -> None:
         raise InputError([Problem(f"{DICTIONARY}: {file.name}", "replaces file; remove one")])
     frame = table.pop("frame")
     frame = frame.to_frame("price") if hasattr(frame, "to_frame") else frame
-    frame = _convert_frame(frame, file.name)
+    frame = convert_frame(frame, f"{DICTIONARY}: {file.name}")
     zoned = pl.col(pl.Datetime(time_zone="*"))
     frame.with_columns(
         zoned.dt.convert_time_zone("UTC").dt.strftime("%Y-%m-%d %H:%M:%S%.fZ")
@@ -92,7 +93,7 @@ def _write_frame(table: dict[str, Any], file: Path) -> dict[str, Any]:
     }
     if "unit" not in table:
         problems["unit"] = f"is missing, and is never guessed; add one of: {', '.join(UNITS)}"
-    frame = _convert_frame(table.pop("frame"))
+    frame = convert_frame(table.pop("frame"), f"{DICTIONARY}: {FRAME}")
     times = {name: kind for name, kind in frame.schema.items() if isinstance(kind, pl.Datetime)}
     column = table.get("time_column", next(iter(times)) if len(times) == 1 else None)
     if not isinstance(column, str) or column not in times:
@@ -117,35 +118,3 @@ def _write_frame(table: dict[str, Any], file: Path) -> dict[str, Any]:
     ).write_csv(file, float_scientific=False)
     notation = {"delimiter": ",", "decimal": ".", "time_column": column}
     return {"label": "start", **table, **notation, "source": "csv", "file": str(file)}
-
-
-def _convert_frame(frame: Any, key: str = FRAME) -> pl.DataFrame:
-    """Return a polars frame of flat columns; a pandas `DatetimeIndex` becomes a column."""
-    where = f"{DICTIONARY}: {key}"
-    if not isinstance(frame, pl.DataFrame):
-        if not (hasattr(frame, "reset_index") and hasattr(frame, "columns")):
-            message = f"is a {type(frame).__name__}; pass a polars or pandas DataFrame"
-            raise InputError([Problem(where, message)])
-        if frame.index.dtype.kind == "M":
-            frame = frame.reset_index(allow_duplicates=True)
-        try:
-            frame = pl.DataFrame([_convert_column(str(n), column) for n, column in frame.items()])
-        except (TypeError, pl.exceptions.PolarsError) as error:
-            message = f"needs unique column names and one type per column: {error}"
-            raise InputError([Problem(where, message)]) from None
-    for name, kind in frame.schema.items():
-        if kind.is_nested() or kind in {pl.Binary, pl.Duration, pl.Object}:
-            raise InputError([Problem(where, f"column {name} holds {kind}; drop or convert it")])
-    return frame  # type: ignore[no-any-return]
-
-
-def _convert_column(name: str, column: Any) -> pl.Series:
-    """Convert a pandas column. `polars.from_pandas` would need pyarrow, which is optional."""
-    if column.dtype.kind == "M":
-        has_zone = column.dt.tz is not None
-        naive = column.dt.tz_convert(None) if has_zone else column
-        series = pl.Series(name, naive.to_numpy("datetime64[us]"))
-        return series.dt.replace_time_zone("UTC") if has_zone else series
-    if isinstance(column.dtype, np.dtype) and column.dtype.kind in "iuf":
-        return pl.Series(name, column.to_numpy())
-    return pl.Series(name, column.astype(object).where(column.notna(), None).tolist())
