@@ -27,6 +27,7 @@ from gridpact.simulation.reports.export.carbon_columns import (
     USES,
     USES_BY_HOUR,
 )
+from gridpact.simulation.reports.export.column_units import in_people_units
 from gridpact.simulation.reports.export.columns import (
     BRANCHES,
     BUSES,
@@ -39,7 +40,7 @@ from gridpact.simulation.reports.export.columns import (
     VIOLATIONS,
 )
 from gridpact.simulation.reports.export.device_columns import DEVICE_SLOTS
-from gridpact.simulation.reports.export.tables import Table, frame_of, in_people_units, table_csv
+from gridpact.simulation.reports.export.tables import Table, frame_of, table_csv
 from gridpact.simulation.reports.names import labels_of
 
 if TYPE_CHECKING:

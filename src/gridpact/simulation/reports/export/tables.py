@@ -10,7 +10,6 @@ import csv
 import io
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from decimal import Decimal
 from enum import Enum
 from itertools import islice
 from operator import attrgetter
@@ -20,7 +19,7 @@ import polars as pl
 
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.text.times import zone_of
-from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.simulation.reports.export.column_units import in_currency
 
 if TYPE_CHECKING:
     from gridpact.core.model import RunResult
@@ -167,53 +166,3 @@ def csv_text(header: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
         [cell_text(cell) if isinstance(cell, str) else cell for cell in row] for row in rows
     )
     return out.getvalue()
-
-
-@dataclass(frozen=True, slots=True)
-class PeopleUnit:
-    """Display unit of a column, such as EUR for nano-currency."""
-
-    name: str
-    """Name of the converted column."""
-    whole: int
-    """Number of exact units per display unit; a power of ten."""
-    number_format: str
-    """Spreadsheet number format; the application applies the separators of the user's locale."""
-
-    def text(self, value: object) -> str:
-        """Format a value exactly, or as an empty string if it is missing.
-
-        >>> unit = PeopleUnit("to_pay_eur", NANO_PER_CURRENCY, "0.00")
-        >>> unit.text(-1_250_000_000), unit.text(3), unit.text(0), unit.text(None)
-        ('-1.25', '0.000000003', '0', '')
-        """
-        if not isinstance(value, int):
-            return ""
-        exact = f"{Decimal(value) / self.whole:f}"
-        return exact.rstrip("0").rstrip(".") if "." in exact else exact
-
-
-def in_currency(column: str, currency: str) -> PeopleUnit | None:
-    """Return the currency unit for a column of amounts or prices; None for other columns.
-
-    >>> in_currency("total_nano", "EUR").name, in_currency("retail_micro_per_kwh", "EUR").name
-    ('total_eur', 'retail_eur_per_kwh')
-    """
-    unit = currency.lower()
-    if column.endswith("_nano"):
-        return PeopleUnit(f"{column.removesuffix('nano')}{unit}", NANO_PER_CURRENCY, "#,##0.00")
-    if column.endswith("_micro_per_kwh"):
-        name = f"{column.removesuffix('micro_per_kwh')}{unit}_per_kwh"
-        return PeopleUnit(name, MICRO_PER_CURRENCY, "0.0000")
-    return None
-
-
-def in_people_units(column: str, currency: str) -> PeopleUnit | None:
-    """Return the display unit for amounts, prices and energies; None for other columns.
-
-    >>> in_people_units("bought_wh", "EUR").name
-    'bought_kwh'
-    """
-    if column.endswith("_wh"):
-        return PeopleUnit(f"{column.removesuffix('wh')}kwh", WH_PER_KWH, "#,##0.000")
-    return in_currency(column, currency)

@@ -1,0 +1,79 @@
+"""`gridpact.convert_units`: a table in kWh, kW, kg and currency instead of exact units."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Any
+
+import polars as pl
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.energy.tables.data_frames import convert_frame
+from gridpact.simulation.reports.export.column_units import find_conversion
+
+
+def convert_units(table: Any) -> pl.DataFrame:
+    """Return a table in kWh, kW, kg and currency, as a new polars data frame.
+
+    Each numeric column is renamed and divided according to the first suffix that matches. The
+    results are floats, so use the original table for exact sums. Other columns stay as they are,
+    and so do rates such as `cost_per_wh`. Converting a result again changes nothing.
+
+    | Suffix | Becomes | Divisor |
+    |---|---|---|
+    | `_sum_micro_per_kwh`, which is twice a price | `_per_kwh` | 2e6 |
+    | `_micro_per_kwh` | `_per_kwh` | 1e6 |
+    | `_nano` | no suffix | 1e9 |
+    | `_micro` | no suffix | 1e6 |
+    | `_wh` | `_kwh` | 1e3 |
+    | `_uwh` | `_kwh` | 1e9 |
+    | `_w` | `_kw` | 1e3 |
+    | `_mkh` | `_kh` | 1e3 |
+    | `_mg_per_kwh` | `_g_per_kwh` | 1e3 |
+    | `_ug` | `_kg` | 1e9 |
+    | `_permille` | `_percent` | 10 |
+
+    >>> convert_units(pl.DataFrame({"sold_wh": [550], "sales_nano": [110_000_000]})).to_dicts()
+    [{'sold_kwh': 0.55, 'sales': 0.11}]
+
+    Args:
+        table: a polars or pandas data frame, such as a table of a `Result`. A pandas index
+            becomes a column if it has a name or holds times.
+
+    Raises:
+        InputError: `table` is not a data frame, or two columns would get the same name.
+    """
+    frame = table if isinstance(table, pl.DataFrame) else _convert_pandas(table)
+    columns = [_convert_column(column) for column in frame]
+    old_names = defaultdict(list)
+    for old_name, column in zip(frame.columns, columns, strict=True):
+        old_names[column.name].append(old_name)
+    problems = [
+        Problem(
+            "table",
+            f"the columns {' and '.join(names)} would share the name {name}; "
+            "keep one of them, or rename the others",
+        )
+        for name, names in old_names.items()
+        if len(names) > 1
+    ]
+    if problems:
+        raise InputError(problems)
+    return pl.DataFrame(columns)
+
+
+def _convert_pandas(table: Any) -> pl.DataFrame:
+    """Convert a pandas frame, and keep a named index, in which `groupby` puts its keys."""
+    if hasattr(table, "columns") and hasattr(table, "reset_index") and any(table.index.names):
+        table = table.reset_index(allow_duplicates=True)
+    return convert_frame(table, "table")
+
+
+def _convert_column(column: pl.Series) -> pl.Series:
+    """Convert a numeric column whose name ends in an exact unit, and return others unchanged."""
+    conversion = find_conversion(column.name)
+    if conversion is None or not (column.dtype.is_numeric() or column.dtype == pl.Null):
+        return column
+    # polars would multiply by the reciprocal, and give 0.009000000000000001 kWh for 9 Wh.
+    values = column.cast(pl.Float64).to_numpy() / conversion.divisor
+    return pl.Series(conversion.rename(column.name), values, nan_to_null=True)
