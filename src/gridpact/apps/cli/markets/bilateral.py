@@ -3,31 +3,21 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, zone_from
 from gridpact.apps.cli.proofs.audit import open_ledger
-from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import LineKind, SlotTariff
-from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_MINUTE
+from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.markets.bilateral.rules import PRICE_MAX
 
 if TYPE_CHECKING:
     from datetime import tzinfo
 
     from gridpact.markets.bilateral.io.settlement import FileSettlement
     from gridpact.markets.bilateral.offers import OfferRow
-    from gridpact.markets.bilateral.rules import BilateralRules
-
-PRICE_MAX = 2000.0
-SUMS = {
-    "total_nano": (),
-    "damages_nano": (LineKind.DAMAGES,),
-    "fines_nano": (LineKind.FINE,),
-    "fine_shares_nano": (LineKind.FINE_SHARE,),
-}
 
 
 def clear_bilateral(
@@ -79,36 +69,29 @@ def clear_bilateral(
     Example: `gridpact market clear bilateral contracts.csv --readings meters.csv --retail 0.75
     --feed-in 0.40 --network-fee 0.04`
     """
-    from gridpact.markets.bilateral.io.contracts import read_contracts
-    from gridpact.markets.bilateral.io.lengths import aggregate_readings
-    from gridpact.markets.bilateral.io.settlement import settle, write_settled
-    from gridpact.markets.sharing.io.allocations import read_metered
+    from gridpact.markets.bilateral.io.options import parse_options
+    from gridpact.markets.bilateral.io.results import sum_by_member, write_settled
+    from gridpact.markets.bilateral.io.settlement import settle_files
 
-    zone = zone_from(time_zone)
-    tariff = SlotTariff(_to_micro(retail), _to_micro(feed_in), _to_micro(network_fee), "file", "")
-    if feed_in >= retail:
-        message = f"{feed_in:g} is not below --retail {retail:g}, so no price benefits both sides"
-        raise InputError([Problem("--feed-in", f"{message}; are the two swapped?")])
-    if feed_in + network_fee >= retail:
-        message = f"{network_fee:g} plus the feed-in tariff is not below --retail "
-        message += f"{retail:g}, so no price benefits both sides; lower one of them"
-        raise InputError([Problem("--network-fee", message)])
-    rules = _select_rules(split, penalties)
-    contracts = read_contracts(file, tariff, zone)
-    length_s = None if contract_minutes is None else contract_minutes * SECONDS_PER_MINUTE
-    metered, readings_per_contract = aggregate_readings(
-        contracts, read_metered(readings, zone), length_s
+    options = parse_options(
+        retail=retail,
+        feed_in=feed_in,
+        network_fee=network_fee,
+        split=split,
+        penalties=penalties,
+        contract_minutes=contract_minutes,
+        time_zone=time_zone,
     )
-    settlement = settle(contracts, metered, tariff, rules, zone)
+    settlement, readings_per_contract = settle_files(file, readings, options)
     if output is not None:
         write_settled(output, settlement)
     if as_json:
         print_json(
             {
                 "file": str(file),
-                "contracts": len(contracts),
+                "contracts": len(settlement.contracts),
                 "readings_per_contract": readings_per_contract,
-                "members": _sum_by_member(settlement),
+                "members": sum_by_member(settlement),
             }
         )
         return
@@ -122,43 +105,12 @@ def clear_bilateral(
         typer.echo(f"contracts written to {output}")
 
 
-def _to_micro(price: float) -> int:
-    """Return a price in micro-currency per kWh."""
-    return round(price * MICRO_PER_CURRENCY)
-
-
-def _select_rules(split: str, penalties: str) -> BilateralRules:
-    """Return the settlement rules selected by the options."""
-    import msgspec
-
-    from gridpact.markets.bilateral.io.settings import SPLITS
-    from gridpact.markets.bilateral.rules import DEFAULT_RULES, PAPER_RULES
-
-    known = {"ours": DEFAULT_RULES, "paper": PAPER_RULES}
-    problems = [
-        Problem(option, f"{value!r} is not one of: {', '.join(names)}")
-        for option, value, names in (("--split", split, SPLITS), ("--penalties", penalties, known))
-        if value not in names
-    ]
-    if problems:
-        raise InputError(problems)
-    return msgspec.structs.replace(known[penalties], split=SPLITS[split])
-
-
-def _sum_by_member(settlement: FileSettlement) -> dict[str, dict[str, Any]]:
-    """Return each member's settled amounts by category, and its credit score."""
-    return {
-        name: {key: settlement.sum_nano(name, *kinds) for key, kinds in SUMS.items()}
-        | {"credit_micro": parts.credit_micro}
-        for name, parts in sorted(settlement.scores.items())
-    }
-
-
 def _print_members(settlement: FileSettlement) -> None:
     """Print one line per member; positive amounts are received."""
     from gridpact.core.text.amounts import counted, kwh_text, money_digits, money_text
+    from gridpact.markets.bilateral.io.results import SUMS, sum_by_member
 
-    members = _sum_by_member(settlement)
+    members = sum_by_member(settlement)
     digits = money_digits(sums[key] for sums in members.values() for key in SUMS)
     rows = [["member", "net amount", "damages", "fines", "shares of fines", "credit points"]]
     for name, sums in members.items():

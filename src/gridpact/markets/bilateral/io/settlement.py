@@ -5,17 +5,15 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime, tzinfo
+from datetime import date, datetime, tzinfo
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
 
 from gridpact.core.errors import InputError, Problem, closest, shown
-from gridpact.core.files import write_atomically
 from gridpact.core.model import BillLine, Contract, LineKind, Quality, Reading, Side, SlotTariff
-from gridpact.core.spreadsheets import cell_text
-from gridpact.core.units import money_nano, split_by_largest_remainder
+from gridpact.core.units import split_by_largest_remainder
 from gridpact.ledger.scores.scoring import NEW_MEMBER, aggregate_deals, evaluate_round
 from gridpact.ledger.settlement import Registers, contract_lines, scores, trade_id
 from gridpact.ledger.settlement.score_parts import ScoreParts
@@ -24,13 +22,15 @@ from gridpact.ledger.settlement.sharing import grid_lines
 from gridpact.markets.bilateral.clearing import build_contract
 from gridpact.markets.bilateral.defaults import find_defaults
 from gridpact.markets.bilateral.delivery import Delivery, deliver
-from gridpact.markets.bilateral.io.contracts import FileContract
+from gridpact.markets.bilateral.io.contracts import FileContract, read_contracts
+from gridpact.markets.bilateral.io.lengths import aggregate_readings
 from gridpact.markets.bilateral.pairs import cap_for_scores
 from gridpact.markets.bilateral.penalties import SlotDefault, penalties
 from gridpact.markets.bilateral.rules import BilateralRules
-from gridpact.markets.sharing.io.allocations import EXPORT, IMPORT
+from gridpact.markets.sharing.io.allocations import EXPORT, IMPORT, read_metered
 
 if TYPE_CHECKING:
+    from gridpact.markets.bilateral.io.options import FileOptions
     from gridpact.markets.sharing.io.energies import Energies
 
 MARKET = "file"
@@ -49,12 +49,39 @@ class FileSettlement:
     """Scores by member after the last day."""
     charges_nano: Counter[tuple[str, str, LineKind]] = field(default_factory=Counter)
     """Damages and fines by trade id, member and kind; + is received by the member."""
+    daily_scores: dict[date, dict[str, ScoreParts]] = field(default_factory=dict)
+    """Scores by member at the end of each day."""
 
     def sum_nano(self, member: str, *kinds: LineKind) -> int:
         """Sum a member's lines of the given kinds, or of all kinds; + is received."""
         return sum(
             line.amount_nano for line in self.lines[member] if not kinds or line.kind in kinds
         )
+
+
+def settle_files(file: Path, readings: Path, options: FileOptions) -> tuple[FileSettlement, int]:
+    """Settle a file of contracts against a file of meter readings.
+
+    Returns:
+        The settlement, and the number of readings that were added up for each contract.
+
+    Raises:
+        InputError: all problems of both files, or the readings do not cover the contracts.
+    """
+    problems: list[Problem] = []
+    try:
+        contracts = read_contracts(file, options.tariff, options.zone)
+    except InputError as error:
+        problems += error.problems
+    try:
+        metered = read_metered(readings, options.zone)
+    except InputError as error:
+        problems += error.problems
+    if problems:
+        raise InputError(problems)
+    metered, readings_per_contract = aggregate_readings(contracts, metered, options.length_s)
+    settlement = settle(contracts, metered, options.tariff, options.rules, options.zone)
+    return settlement, readings_per_contract
 
 
 def settle(
@@ -80,11 +107,11 @@ def settle(
     for contract in contracts:
         by_start[contract.start_s].append(contract)
     result = FileSettlement(scores=dict.fromkeys(metered.meters, NEW_MEMBER))
-    days: dict[str, list[int]] = defaultdict(list)
+    days: dict[date, list[int]] = defaultdict(list)
     for start_s in rows:
-        days[datetime.fromtimestamp(start_s, zone).date().isoformat()].append(start_s)
+        days[datetime.fromtimestamp(start_s, zone).date()].append(start_s)
     for number, (day, starts) in enumerate(days.items(), start=1):
-        round_ = Round(result, msgspec.structs.replace(tariff, billing_day=day), rules)
+        round_ = Round(result, msgspec.structs.replace(tariff, billing_day=day.isoformat()), rules)
         for start_s in starts:
             registers = {
                 name: Registers(
@@ -95,6 +122,7 @@ def settle(
             }
             round_.slot(start_s, by_start[start_s], registers)
         round_.end(number)
+        result.daily_scores[day] = result.scores
     return result
 
 
@@ -222,44 +250,3 @@ class Round:
         for record, part_nano in zip(records, parts, strict=True):
             trade = trade_id(MARKET, record.start_s, record.default.trade)
             self._result.charges_nano[trade, owner, LineKind.FINE] -= part_nano
-
-
-def write_settled(path: Path, result: FileSettlement) -> None:
-    """Write one row per contract.
-
-    Raises:
-        StoreError: the file cannot be written.
-    """
-    import polars as pl
-
-    def get_charge_nano(
-        contract: FileContract, delivery: Delivery, owner: str, kind: LineKind
-    ) -> int:
-        trade = trade_id(MARKET, contract.start_s, delivery.contract.trade)
-        return result.charges_nano[trade, owner, kind]
-
-    rows = [
-        {
-            "start": contract.label,
-            "seller": cell_text(contract.seller),
-            "buyer": cell_text(contract.buyer),
-            "number": cell_text(contract.number),
-            "contracted_wh": contract.energy_wh,
-            "curtailed_wh": contract.curtailed_wh,
-            "given_wh": delivery.given_wh,
-            "taken_wh": delivery.taken_wh,
-            "delivered_wh": delivery.counted_wh,
-            "price_micro_per_kwh": contract.price_micro_per_kwh,
-            "paid_nano": money_nano(contract.price_micro_per_kwh, delivery.counted_wh),
-            "seller_damages_nano": get_charge_nano(
-                contract, delivery, contract.seller, LineKind.DAMAGES
-            ),
-            "buyer_damages_nano": get_charge_nano(
-                contract, delivery, contract.buyer, LineKind.DAMAGES
-            ),
-            "seller_fine_nano": get_charge_nano(contract, delivery, contract.seller, LineKind.FINE),
-            "buyer_fine_nano": get_charge_nano(contract, delivery, contract.buyer, LineKind.FINE),
-        }
-        for contract, delivery in result.contracts
-    ]
-    write_atomically(path, pl.DataFrame(rows).write_csv().encode())
