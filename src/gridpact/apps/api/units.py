@@ -64,7 +64,7 @@ def convert_units(table: Any) -> pl.DataFrame:
 
 def _convert_pandas(table: Any) -> pl.DataFrame:
     """Convert a pandas frame, and keep a named index, in which `groupby` puts its keys."""
-    if hasattr(table, "columns") and hasattr(table, "reset_index") and any(table.index.names):
+    if hasattr(table, "reset_index") and hasattr(table, "columns") and any(table.index.names):
         table = table.reset_index(allow_duplicates=True)
     return convert_frame(table, "table")
 
