@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from gridpact.apps.api.audits import audit
-from gridpact.apps.api.trade_frames import build_orders, build_scores, build_trades
+from gridpact.apps.api.trade_frames import GATES, build_orders, build_scores, build_trades
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import RunResult
@@ -187,6 +187,11 @@ class Result:
     def trades(self) -> pl.DataFrame:
         """One row per trade, as contracted before metering, with its price and curtailment."""
         return build_trades(self.result, self._trade_log)
+
+    @cached_property
+    def gates(self) -> pl.DataFrame:
+        """One row per gate with requests, and its suggested price; empty except in `requests`."""
+        return frame_of(self.result, GATES)
 
     @cached_property
     def scores(self) -> pl.DataFrame:

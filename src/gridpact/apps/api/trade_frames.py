@@ -1,7 +1,8 @@
-"""All orders, trades and scores of a run as data frames."""
+"""All orders, trades, gates and scores of a run as data frames."""
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -9,6 +10,8 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
+from gridpact.markets.requests.outcome import GateResult, RequestOutcome
+from gridpact.simulation.reports.export.tables import START, Table, fields, time
 from gridpact.simulation.runner.trade_log import ORDER_COLUMNS, TRADE_COLUMNS, TradeLog
 
 if TYPE_CHECKING:
@@ -20,6 +23,15 @@ if TYPE_CHECKING:
 _PARTS = "credit_micro", "score_micro", "composite_micro", "reputation_micro", "amount_micro"
 _SCORES = {**{part: part for part in _PARTS}, "weight": "weights"}
 """The field of `RoundScores` behind each column."""
+
+GATES: Table[GateResult] = Table(
+    "gates",
+    lambda result: result.own.gates if isinstance(result.own, RequestOutcome) else (),
+    (
+        time(START, attrgetter("slot_start_s")),
+        *fields("requests offers requested_wh offered_wh accepted_wh suggested_micro_per_kwh"),
+    ),
+)
 
 
 def build_orders(result: RunResult, log: TradeLog | None) -> pl.DataFrame:
