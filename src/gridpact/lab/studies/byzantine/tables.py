@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from gridpact.lab.studies.busy_hosts import CHECK_US, SIGN_US
 from gridpact.lab.studies.byzantine.cases import Alteration, Choice, LedgerRun
 from gridpact.lab.studies.byzantine.claims import describe_latency
-from gridpact.lab.studies.byzantine.messages import CHECK_US, PROTOCOLS, SIGN_US, Block
+from gridpact.lab.studies.byzantine.messages import PROTOCOLS, Block
 from gridpact.lab.studies.byzantine.rounds import LEADER, PROFILES, Round
 from gridpact.lab.studies.consensus.attacks import AttackOutcome
 from gridpact.lab.studies.page import MINUS, SPACE, Table

@@ -20,7 +20,8 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import invariant
 from gridpact.core.model import Role, Verdict
 from gridpact.core.scratch import scratch_folder
-from gridpact.lab.studies.byzantine.messages import CHECK_US, decide_block
+from gridpact.lab.studies.busy_hosts import CHECK_US
+from gridpact.lab.studies.byzantine.messages import decide_block
 from gridpact.lab.studies.chains.accuracy import Standing, describe_standing, simulate_elections
 from gridpact.lab.studies.chains.collection import (
     READING_BYTES,

@@ -7,14 +7,13 @@ and none has become a candidate yet.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
-from itertools import combinations
-from random import Random
 from statistics import median
 
 from gridpact.consensus.raft import Profile, Rules, Timing, raft, weighted_raft
 from gridpact.consensus.raft.protocol import RaftProtocol
+from gridpact.lab.studies.busy_hosts import draw_link_delays
 from gridpact.lab.studies.consensus.market import NAMES, Season
 from gridpact.lab.studies.consensus.rounds import by_endowment
 from gridpact.lab.studies.replicas import US_PER_MS, world_of
@@ -57,7 +56,7 @@ def elect(
         delay_us: bounds of the uniform distribution from which each link's fixed delay is drawn.
         links_seed: seed of the links, if it differs from that of the timeouts.
     """
-    links = _links(weights, seed if links_seed is None else links_seed, delay_us)
+    links = draw_link_delays(weights, seed if links_seed is None else links_seed, delay_us)
     world = world_of(
         RaftProtocol("raft", lambda *_: rules),
         weights,
@@ -70,17 +69,6 @@ def elect(
     while (leader := world.leader()) is None and world.now_us < PATIENCE_MS * US_PER_MS:
         world.run(world.now_us + US_PER_MS)
     return Election(leader.name if leader else "", world.now_us / US_PER_MS)
-
-
-def _links(
-    names: Iterable[str], seed: int, delay_us: tuple[int, int]
-) -> dict[tuple[str, str], int]:
-    """Draw the one-way delay of each link, the same in both directions."""
-    rng = Random(f"{seed}/links")
-    delays = {}
-    for source, target in combinations(names, 2):
-        delays[source, target] = delays[target, source] = rng.randint(*delay_us)
-    return delays
 
 
 def plain_elections(
