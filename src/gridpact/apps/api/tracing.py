@@ -14,7 +14,7 @@ import numpy as np
 
 from gridpact.apps.api.frame_files import use_python_names
 from gridpact.core.arguments import PATH, check_types
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model.carbon import FlowToTrace, SolvedFlow, Trace
 from gridpact.energy.carbon import Store
 from gridpact.energy.carbon.io.flow_series import (
@@ -165,21 +165,22 @@ def trace(
         stores=(stores, Iterable),
     )
     with use_python_names():
-        series = _series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
+        series = load_series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
         parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
     return CarbonTrace(join_parts(parts), series.hours, tuple(series.left_out))
 
 
-def _series(
+def load_series(
     flow: str | Path | SolvedFlow,
     t_per_mwh: FloatArray | Sequence[float] | Mapping[str, Factor] | None,
-    imports: str | Path | None,
-    injections: str | Path | None,
-    at: str | datetime | None,
-    hours: float | None,
-    meters: str,
-    stores: tuple[Store, ...],
+    imports: str | Path | None = None,
+    injections: str | Path | None = None,
+    at: str | datetime | None = None,
+    hours: float | None = None,
+    meters: str = "gross",
+    stores: tuple[Store, ...] = (),
 ) -> FlowSeries:
+    """Load the snapshots that the arguments of `trace` describe, with their intensities."""
     asked = parse_read_options(
         meters,
         None if injections is None else Path(injections),
@@ -235,7 +236,11 @@ def _in_memory(
     shape = flow.p_source_mw.shape
     given = np.full(shape, np.nan)
     if t_per_mwh is not None:
-        values = np.asarray(t_per_mwh, dtype=np.float64)
+        try:
+            values = np.asarray(t_per_mwh, dtype=np.float64)
+        except (TypeError, ValueError) as error:
+            message = f"{shown(t_per_mwh)} is not an array of numbers; pass one, or a dictionary"
+            raise InputError([Problem("t_per_mwh", message)]) from error
         if values.shape not in {shape, shape[1:]}:
             message = f"has shape {values.shape}; allowed: {shape[1:]} or {shape}; correct it"
             raise InputError([Problem("t_per_mwh", message)])

@@ -136,13 +136,18 @@ def part_of_flow(flow: SolvedFlow, t_per_mwh: Sequence[float]) -> FlowPart:
         flow: a solved flow.
         t_per_mwh: intensity of each source; arbitrary for sources that are off.
     """
-    network, names = flow.network, np.array(flow.network.bus_ids)
-    sources = names[network.source_bus].tolist(), network.source_ids, network.source_kind.tolist()
-    loads = names[network.load_bus].tolist(), network.load_ids, network.load_kind.tolist()
-    lines = names[network.from_bus].tolist(), network.branch_ids, names[network.to_bus].tolist()
+    network = flow.network
+    # A package holds only plain strings, but ids from a data frame may be numbers or numpy strings.
+    names, source_ids, load_ids, branch_ids = (
+        np.array(ids, dtype=np.str_)
+        for ids in (network.bus_ids, network.source_ids, network.load_ids, network.branch_ids)
+    )
+    sources = names[network.source_bus].tolist(), source_ids.tolist(), network.source_kind.tolist()
+    loads = names[network.load_bus].tolist(), load_ids.tolist(), network.load_kind.tolist()
+    lines = names[network.from_bus].tolist(), branch_ids.tolist(), names[network.to_bus].tolist()
     ends = flow.p_from_mw[0].tolist(), flow.p_to_mw[0].tolist()
     return FlowPart(
-        list(network.bus_ids),
+        names.tolist(),
         list(zip(*sources, flow.p_source_mw[0].tolist(), t_per_mwh, strict=True)),
         list(zip(*loads, flow.p_load_mw[0].tolist(), strict=True)),
         list(zip(*lines, *ends, strict=True)),
