@@ -10,9 +10,9 @@ import numpy as np
 
 from gridpact.core.arguments import check_types
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import TieRule
 from gridpact.core.registry import load, order_books
 from gridpact.ledger.orderbook.orders import Orders
+from gridpact.markets.order_book.file_clearing import TIES
 
 if TYPE_CHECKING:
     import polars as pl
@@ -24,7 +24,6 @@ Book: TypeAlias = "pl.DataFrame | Mapping[str, Any]"
 
 REQUIRED = ("price_micro_per_kwh", "energy_wh")
 OPTIONAL = ("limit_micro_per_kwh", "submitted_ms", "order_id")
-TIES = {rule.name.lower(): rule for rule in TieRule}
 
 
 @dataclass(frozen=True, slots=True, eq=False)

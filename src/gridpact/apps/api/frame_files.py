@@ -39,7 +39,7 @@ def locate_table(data: object, folder: Path, name: str) -> Path:
     """
     if isinstance(data, str | PathLike):
         return Path(data)
-    if not hasattr(data, "columns") or isinstance(data, pl.LazyFrame):
+    if isinstance(data, pl.LazyFrame) or not hasattr(data, "columns"):
         message = f"is a {type(data).__name__}; pass a path, or a polars or pandas DataFrame"
         raise InputError([Problem(name, message)])
     frame = convert_frame(data, name)

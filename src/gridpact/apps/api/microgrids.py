@@ -18,13 +18,25 @@ if TYPE_CHECKING:
 def load_microgrids(path: str | Path) -> MicrogridWindow:
     """Read terms and bids from a JSON file; `docs/reference/microgrids.md` has an example.
 
+    Args:
+        path: the file, or the name of a built-in day as for `run`: `aeps22` or `rural-quarters`.
+
     Raises:
         InputError: the file is invalid; lists all problems.
     """
     check_types(path=(path, PATH))
-    from gridpact.markets.microgrid.io.window import load_microgrids as load
+    from gridpact.markets.microgrid.agents.days import first_window
+    from gridpact.markets.microgrid.io import days, window
 
-    return load(Path(path))
+    file = Path(path)
+    if str(path) not in days.BUILT_IN or file.is_file():
+        return window.load_microgrids(file)
+    if str(path) == "aeps22":  # A scenario would have the ids of this file in lower case.
+        return days.standin_window()
+    scenario = days.microgrid_scenario(file)
+    terms, bids = first_window(scenario)
+    ids = tuple(member.participant_id for member in scenario.members)
+    return window.MicrogridWindow(ids, terms, tuple(bids))
 
 
 def clear_microgrids(

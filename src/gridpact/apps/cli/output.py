@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING
 import structlog
 
 from gridpact.core.errors import GridpactError, InputError, Problem, describe_missing_package
-from gridpact.core.units import MICRO_PER_CURRENCY
 
 if TYPE_CHECKING:
     from datetime import tzinfo
@@ -68,24 +67,11 @@ def print_rows(rows: Sequence[Sequence[str]]) -> None:
 
 
 def warn_of_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> None:
-    """Warn on stderr if an order file's highest price is so high or low that it suggests cents.
+    """Warn on stderr if the prices of an order file look like cents."""
+    from gridpact.markets.order_book.io import explain_cents
 
-    This is only a warning, because the file names no currency and 30 JPY is a normal price.
-    """
-    from gridpact.core.text.amounts import HIGHEST_PRICES
-    from gridpact.simulation.scenario.tariffs import LOWEST_RETAIL_MICRO_PER_KWH
-
-    micro = max(prices_micro_per_kwh)
-    price = micro / MICRO_PER_CURRENCY
-    in_micro = 0 < micro < LOWEST_RETAIL_MICRO_PER_KWH
-    if not in_micro and price <= HIGHEST_PRICES["EUR"]:
-        return
-    cents = micro if in_micro else price
-    shown = f"{price:f}".rstrip("0").rstrip(".")
-    sys.stderr.write(
-        f"! {file.name}: the highest price is {shown} per kWh. Did you mean cents? {cents:g} cents "
-        f"are {cents / 100:g} in a column price, {cents * 10_000:.0f} in price_micro_per_kwh\n"
-    )
+    if doubt := explain_cents(file, prices_micro_per_kwh):
+        sys.stderr.write(f"! {doubt}\n")
 
 
 def explain_failure(error: BaseException) -> int:

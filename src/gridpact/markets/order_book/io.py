@@ -14,6 +14,7 @@ from collections import defaultdict
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from decimal import Decimal
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
@@ -21,6 +22,7 @@ from gridpact.core.errors import InputError, closest, shown
 from gridpact.core.files import write_atomically
 from gridpact.core.model import PlacedOrder, Side
 from gridpact.core.spreadsheets import cell_text
+from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
 from gridpact.energy.tables.fixed_point import whole_number
 from gridpact.energy.tables.problems import ProblemLog
@@ -28,9 +30,10 @@ from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
 from gridpact.ledger.orderbook.matching import Matching
 from gridpact.ledger.orderbook.orders import Orders, Senders
+from gridpact.simulation.scenario.tariffs import LOWEST_RETAIL_MICRO_PER_KWH
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     import polars as pl
@@ -115,6 +118,24 @@ def _check_others(
                 f"{shown(name)} is not a known column, but contains {shown(lines[str(index)][0])}"
             )
             problem_log.note(lines["line"][0], f"{fact}; rename or remove it")
+
+
+def explain_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> str | None:
+    """Return a warning if an order file's highest price is so high or low that it suggests cents.
+
+    This is no error, because the file names no currency and 30 JPY is a normal price.
+    """
+    micro = max(prices_micro_per_kwh)
+    price = micro / MICRO_PER_CURRENCY
+    in_micro = 0 < micro < LOWEST_RETAIL_MICRO_PER_KWH
+    if not in_micro and price <= HIGHEST_PRICES["EUR"]:
+        return None
+    cents = micro if in_micro else price
+    highest = f"{price:f}".rstrip("0").rstrip(".")
+    return (
+        f"{file.name}: the highest price is {highest} per kWh. Did you mean cents? {cents:g} cents "
+        f"are {cents / 100:g} in a column price, {cents * 10_000:.0f} in price_micro_per_kwh"
+    )
 
 
 def write_trades(path: Path, cleared: Sequence[tuple[SlotBook, Matching]]) -> None:
@@ -228,7 +249,8 @@ class _Rows(OrderReader):
             limit < price if side == Side.BID else limit > price
         ):
             worse = "below the bid's" if side == Side.BID else "above the offer's"
-            message = f"limit {limit} is {worse} price {price}"
+            unit = Decimal(self.columns["limit"][1])  # Both are shown in the limit's unit.
+            message = f"limit {limit / unit} is {worse} price {price / unit}"
             self.note(line, f"{message}; correct the limit or the price")
         order = PlacedOrder(texts["participant"], side, price, energy, limit, submitted)
         self.orders[slot].append((texts["order_id"], order))

@@ -13,15 +13,13 @@ from gridpact.apps.cli.markets.blocks import clear_blocks
 from gridpact.apps.cli.markets.sharing import clear_sharing
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
-from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically
-from gridpact.core.registry import Listing, load, order_books
+from gridpact.core.registry import Listing, order_books
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gridpact.ledger.orderbook.matching import Matching
-    from gridpact.markets.microgrid.solver import MicrogridClearing
     from gridpact.markets.order_book.io import SlotBook
 
 TRADES_SHOWN_MAX = 10
@@ -46,7 +44,7 @@ def _build_help(name: str, market: Listing) -> str:
     return f"{market.summary}.\n\n{about}\n\nExample: `{example}`"
 
 
-def _build_command(name: str, market: Listing) -> Callable[..., None]:
+def _build_command(name: str) -> Callable[..., None]:
     """Return the command that clears an order file in a market."""
 
     def command(
@@ -64,30 +62,20 @@ def _build_command(name: str, market: Listing) -> Callable[..., None]:
         ] = "pro_rata",
         as_json: Json = False,
     ) -> None:
-        from gridpact.core.model import TieRule
-
-        rules = {rule.name.lower(): rule for rule in TieRule}
-        if tie not in rules:
-            raise InputError([Problem("--tie", f"{tie!r} is not one of: {', '.join(rules)}")])
-        from gridpact.markets.order_book.io import read_orders, write_trades
-
-        books = read_orders(file).books
-        match = load(market.match)
-        cleared = [(book, match(book.bids, book.offers, rules[tie])) for book in books]
-        warn_of_cents(
-            file,
-            [
-                price
-                for book in books
-                for side in (book.bids, book.offers)
-                for price in side.price_micro_per_kwh.tolist()
-            ],
+        from gridpact.markets.order_book.file_clearing import (
+            clear_order_file,
+            list_prices,
+            summarise_slot,
         )
+        from gridpact.markets.order_book.io import write_trades
+
+        cleared = clear_order_file(file, name, tie)
+        warn_of_cents(file, list_prices(cleared))
         if output is not None:
             with suppress(OSError):  # Writing the file reports what is wrong with the path.
                 output.parent.mkdir(exist_ok=True)
             write_trades(output, cleared)
-        slots = [_encode_slot(book, matching) for book, matching in cleared]
+        slots = [summarise_slot(book, matching) for book, matching in cleared]
         if as_json:
             print_json({"file": str(file), "market": name, "tie": tie, "slots": slots})
             return
@@ -99,23 +87,6 @@ def _build_command(name: str, market: Listing) -> Callable[..., None]:
             typer.echo(f"trades written to {output}")
 
     return command
-
-
-def _encode_slot(book: SlotBook, matching: Matching) -> dict[str, Any]:
-    """Return the totals of one slot."""
-    trades = matching.trades
-    return {
-        "slot": book.slot,
-        "bids": len(book.bids),
-        "offers": len(book.offers),
-        "trades": len(trades),
-        "traded_wh": int(trades.energy_wh.sum()),
-        "second_stage_wh": int(trades.energy_wh[trades.stage == 2].sum()),
-        "reference_price_micro_per_kwh": matching.reference_price_micro_per_kwh,
-        "remaining_bid_wh": int(matching.remaining_bid_wh.sum()),
-        "remaining_offer_wh": int(matching.remaining_offer_wh.sum()),
-        "turnover_nano": sum(trades.payment_nano.tolist()),  # may exceed 64 bits
-    }
 
 
 def _print_slots(slots: list[dict[str, Any]]) -> None:
@@ -191,6 +162,7 @@ def clear_microgrid(
     from gridpact.core.codec import encode
     from gridpact.markets.microgrid.agents.days import first_window
     from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT, verify
+    from gridpact.markets.microgrid.io.window_results import tabulate_members
     from gridpact.markets.microgrid.solver import clear_microgrids
     from gridpact.markets.microgrid.solver.proposal import propose
 
@@ -201,17 +173,17 @@ def clear_microgrid(
     weights = [1] * len(names)
     certificate = propose(terms, bids, weights).certificate
     verdict = verify(terms, bids, weights, certificate, GAP_PPB_DEFAULT)
-    result: dict[str, Any] = (
-        {"day": scenario.name}
-        | _encode_window(names, cleared)
-        | {
-            "certificate": {
-                "bytes": len(encode(certificate)),
-                "verdict": verdict.name,
-                "transfer_nano": dict(zip(names, certificate.transfer_nano, strict=True)),
-            }
-        }
-    )
+    members = tabulate_members(names, cleared)
+    result: dict[str, Any] = {
+        "day": scenario.name,
+        "surplus": cleared.surplus,
+        "microgrids": {row.pop("participant"): row for row in members.to_dicts()},
+        "certificate": {
+            "bytes": len(encode(certificate)),
+            "verdict": verdict.name,
+            "transfer_nano": dict(zip(names, certificate.transfer_nano, strict=True)),
+        },
+    }
     if output is not None:
         write_atomically(output, encode(certificate))
     if as_json:
@@ -232,26 +204,8 @@ def clear_microgrid(
         typer.echo(f"certificate written to {output}")
 
 
-def _encode_window(ids: list[str], cleared: MicrogridClearing) -> dict[str, Any]:
-    """Return the result of a clearing by microgrid, money in currency."""
-    net = cleared.together.net_sales_kwh
-    rows = zip(
-        ids,
-        cleared.disagreement_costs.tolist(),
-        cleared.net_costs.tolist(),
-        cleared.gains.tolist(),
-        cleared.transfers.sum(axis=1).tolist(),
-        net.clip(0).sum(axis=1).tolist(),
-        (-net).clip(0).sum(axis=1).tolist(),
-        strict=True,
-    )
-    names = ("alone", "together", "gain", "transfer", "sold_kwh", "bought_kwh")
-    microgrids = {name: dict(zip(names, row, strict=True)) for name, *row in rows}
-    return {"surplus": cleared.surplus, "microgrids": microgrids}
-
-
 for _name, _market in order_books().items():
-    clear.command(_name, help=_build_help(_name, _market))(_build_command(_name, _market))
+    clear.command(_name, help=_build_help(_name, _market))(_build_command(_name))
 clear.command("microgrid")(clear_microgrid)
 clear.command("sharing")(clear_sharing)
 clear.command("bilateral")(clear_bilateral)
