@@ -1,0 +1,168 @@
+"""`clear("bilateral")` settles paths and frames as the command does, in ordinary units."""
+
+import csv
+import warnings
+from datetime import date
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import polars as pl
+import pytest
+from polars.testing import assert_frame_equal
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.apps.api.markets import clear
+from gridpact.apps.api.units import convert_units
+from gridpact.core.errors import InputError, SettingWarning
+
+PAPERS = Path(__file__).parents[4] / "examples" / "papers"
+CONTRACTS = PAPERS / "contracts.csv"
+METERS = PAPERS / "meters.csv"
+TARIFF = {"retail": 0.75, "feed_in": 0.40, "network_fee": 0.04}
+
+
+def settle(contracts=CONTRACTS, readings=METERS, **options):
+    return clear("bilateral", contracts, readings=readings, **TARIFF | options)
+
+
+def run_command(contracts, readings, **options):
+    flags = [f"--{name.replace('_', '-')}={value}" for name, value in (TARIFF | options).items()]
+    done = call("clear", "bilateral", contracts, "--readings", readings, "--json", *flags)
+    assert done.code == 0, done.err
+    return done.json
+
+
+def reject(*tables, **options):
+    with pytest.raises(InputError) as caught:
+        settle(*tables, **options)
+    assert "--" not in str(caught.value)
+    return [problem.where for problem in caught.value.problems]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{}, {"penalties": "paper"}, {"split": "pro-rata"}, {"time_zone": "Asia/Shanghai"}],
+)
+def test_the_function_agrees_with_the_command(options, tmp_path):
+    # With a second buyer of wind, the split matters.
+    contracts = tmp_path / "contracts.csv"
+    contracts.write_text(CONTRACTS.read_text() + "2024-06-02 12:00,wind,dairy,20,0.6\n")
+    output = tmp_path / "settled.csv"
+    members = run_command(contracts, METERS, output=output, **options)["members"]
+    tables = settle(contracts, **options)
+    expected = pl.DataFrame([{"participant": name, **sums} for name, sums in members.items()])
+    assert_frame_equal(tables["members"], convert_units(expected), check_column_order=False)
+    assert_frame_equal(tables["contracts"], convert_units(pl.read_csv(output)))
+
+
+def test_a_default_costs_money_and_credit():
+    tables = settle(penalties="paper")
+    # 40 kWh are missing, which cost the buyer 0.75 - 0.55 - 0.04 more each. Of the 160 kWh at 0.55
+    # that wind delivers, it keeps all but the damages and one unit for each of 20 lost points.
+    assert tables["members"].row(-1, named=True) == pytest.approx(
+        {
+            "participant": "wind",
+            "total": 88 - 6.4 - 20,
+            "damages": -6.4,
+            "fines": -20,
+            "fine_shares": 0,
+            "credit": 30,
+        }
+    )
+    scores = tables["scores"]
+    assert scores.columns == ["day", "participant", "credit", "volume", "score"]
+    assert scores["day"].to_list() == [date(2024, 6, 1)] * 4 + [date(2024, 6, 2)] * 4
+    assert scores["credit"].to_list() == [50, 50, 50, 50, 75, 75, 75, 30]
+    # A generator without line faults also has a tenth of 100 points. Without a carbon quota, the
+    # weights of 0.6 are scaled up to 0.7.
+    wind = scores.row(-1, named=True)
+    assert wind["score"] == pytest.approx((0.2 * 30 + 0.2 * wind["volume"] + 10) * 0.7 / 0.6)
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        str,
+        pl.read_csv,
+        pd.read_csv,
+        lambda path: pl.read_csv(path, try_parse_dates=True),
+        lambda path: pd.read_csv(path, parse_dates=["start"]),
+    ],
+)
+def test_paths_and_frames_give_equal_results(read):
+    tables = settle(read(CONTRACTS), read(METERS))
+    for name, expected in settle().items():
+        # `start` repeats the input's text, which has seconds if it was a timestamp.
+        columns = pl.exclude("start")
+        assert_frame_equal(tables[name].select(columns), expected.select(columns))
+
+
+def test_numpy_numbers_are_options_too():
+    tables = settle(retail=np.float32(0.75), contract_minutes=np.int64(60))
+    assert_frame_equal(tables["members"], settle()["members"])
+
+
+def test_a_name_like_a_formula_is_escaped_only_in_the_file(tmp_path):
+    paths = [tmp_path / path.name for path in (CONTRACTS, METERS)]
+    for path in paths:
+        path.write_text((PAPERS / path.name).read_text().replace("wind", "-wind"))
+    for tables in (settle(*paths), settle(*map(pd.read_csv, paths))):
+        assert tables["contracts"]["seller"][0] == "-wind"
+        assert tables["members"]["participant"][0] == "-wind"
+        assert tables["scores"]["participant"][0] == "-wind"
+    output = tmp_path / "settled.csv"
+    run_command(*paths, output=output)
+    assert next(csv.DictReader(output.read_text().splitlines()))["seller"] == "'-wind"
+
+
+@pytest.mark.parametrize(
+    ("options", "where"),
+    [
+        ({"retail": "0.75"}, "retail"),
+        ({"retail": True}, "retail"),
+        ({"retail": float("nan")}, "retail"),
+        ({"network_fee": -0.01}, "network_fee"),
+        ({"feed_in": 0.8}, "feed_in"),
+        ({"retail": 0.8, "feed_in": 0.7, "network_fee": 0.1}, "network_fee"),
+        ({"split": ["first"]}, "split"),
+        ({"contract_minutes": 7.5}, "contract_minutes"),
+        ({"contract_minutes": 0}, "contract_minutes"),
+        ({"contract_minutes": 20}, "contract_minutes"),
+        ({"time_zone": None}, "time_zone"),
+        ({"tie": "pro_rata"}, "tie"),
+    ],
+)
+def test_a_bad_option_is_rejected_by_its_python_name(options, where):
+    assert reject(**options) == [where]
+
+
+def test_all_bad_arguments_are_listed_together():
+    places = reject([], None, feed_in=-1, penalties="theirs", time_zone="Mars")
+    assert places == ["contracts", "readings", "feed_in", "penalties", "time_zone"]
+
+
+def test_the_bad_rows_of_both_frames_are_listed_together():
+    contracts = pd.read_csv(CONTRACTS)
+    contracts.loc[1, "price"] = 0.9
+    readings = pd.read_csv(METERS)
+    readings.loc[0, "export_kwh"] = -1
+    assert reject(contracts, readings) == ["contracts:3", "readings:2"]
+
+
+def test_a_party_without_readings_is_rejected():
+    readings = pl.read_csv(METERS).filter(pl.col("meter") != "solar")
+    assert reject(pl.read_csv(CONTRACTS), readings) == ["contracts:3"]
+
+
+def test_prices_in_cents_give_a_warning_at_the_callers_line():
+    cents = {"retail": 75, "feed_in": 40, "network_fee": 4}
+    with pytest.warns(SettingWarning) as caught:
+        tables = settle(pl.read_csv(CONTRACTS).with_columns(price=55), **cents)
+    assert [warning.filename for warning in caught] == [__file__]
+    assert tables["members"]["damages"][-1] == -640
+    # The warning also explains why contracts in currency are rejected.
+    with pytest.warns(SettingWarning), pytest.raises(InputError):
+        settle(**cents)
+    with warnings.catch_warnings(action="error"):
+        settle()
