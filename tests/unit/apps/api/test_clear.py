@@ -1,0 +1,243 @@
+"""`gridpact.clear` agrees with `gridpact market clear` for order books and microgrids."""
+
+from __future__ import annotations
+
+import csv
+import json
+from datetime import UTC, datetime
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import numpy as np
+import pandas as pd
+import polars as pl
+import pytest
+from polars.testing import assert_frame_equal
+from typer.testing import CliRunner
+
+import gridpact
+from gridpact.apps.api.markets import clear
+from gridpact.apps.cli.markets.clear import clear as command
+from gridpact.core.errors import InputError, SettingWarning
+from gridpact.core.registry import BUILT_IN_ORDER_BOOKS
+
+WINDOW = Path(gridpact.__file__).parent / "data" / "microgrids" / "aeps22.json"
+PAIR = {
+    "order_id": ["s", "b"],
+    "participant": ["-wind", "=home"],
+    "slot": [1, 1],
+    "side": ["offer", "bid"],
+    "price": [0.2, 0.3],
+    "energy_kwh": [2.0, 1.5],
+}
+
+
+def run_command(*arguments: object) -> dict[str, Any]:
+    done = CliRunner().invoke(command, [*map(str, arguments), "--json"])
+    assert done.exit_code == 0, done.output
+    return json.loads(done.stdout)
+
+
+def list_problems(market: Any, data: Any, **options: Any) -> list[str]:
+    with pytest.raises(InputError) as caught:
+        clear(market, data, **options)
+    return [problem.where for problem in caught.value.problems]
+
+
+@pytest.fixture
+def orders(tmp_path: Path) -> Path:
+    """Write two busy slots with many equal prices, after a slot that has only a bid."""
+    rng = Random(1)
+    rows = []
+    for number in range(61):
+        side = rng.choice(["bid", "offer"]) if number else "bid"
+        cents = rng.randrange(10, 40, 5)
+        rows.append(
+            {
+                "order_id": f"o{number}",
+                "participant": f"p{number}",
+                "slot": 1 + number % 2 if number else 0,
+                "side": side,
+                "price": cents / 100,
+                "limit": (cents + (8 if side == "bid" else -8)) / 100,
+                "energy_kwh": rng.randint(1, 5000) / 1000,
+                "submitted_ms": rng.randrange(1000),
+            }
+        )
+    pl.DataFrame(rows).write_csv(tmp_path / "orders.csv")
+    return tmp_path / "orders.csv"
+
+
+@pytest.mark.parametrize("tie", ["pro_rata", "time"])
+@pytest.mark.parametrize("market", BUILT_IN_ORDER_BOOKS)
+def test_order_book_agrees_with_the_command(market: str, tie: str, orders: Path) -> None:
+    output = orders.with_name("trades.csv")
+    slots = run_command(market, orders, "--tie", tie, "-o", output)["slots"]
+    tables = clear(market, orders, tie=tie)
+
+    for row, slot in zip(tables["slots"].to_dicts(), slots, strict=True):
+        reference = slot["reference_price_micro_per_kwh"]
+        energies = ("traded", "second_stage", "remaining_bid", "remaining_offer")
+        assert row == {
+            **{name: slot[name] for name in ("slot", "bids", "offers", "trades")},
+            **{f"{name}_kwh": slot[f"{name}_wh"] / 1000 for name in energies},
+            "reference_price_per_kwh": None if reference is None else reference / 1e6,
+            "turnover": slot["turnover_nano"] / 1e9,
+        }
+    written = list(csv.DictReader(output.read_text().splitlines()))
+    assert written
+    assert tables["trades"].to_dicts() == [
+        {
+            **{name: row[name] for name in ("slot", "seller_order", "buyer_order")},
+            "seller": row["seller_order"].replace("o", "p"),
+            "buyer": row["buyer_order"].replace("o", "p"),
+            "stage": int(row["stage"]),
+            "energy_kwh": int(row["energy_wh"]) / 1000,
+            "price_per_kwh": int(row["price_sum_micro_per_kwh"]) / 2e6,
+            "payment": int(row["payment_nano"]) / 1e9,
+        }
+        for row in written
+    ]
+
+
+@pytest.mark.parametrize("market", BUILT_IN_ORDER_BOOKS)
+def test_path_and_frames_give_equal_results(market: str, orders: Path) -> None:
+    expected = clear(market, str(orders))
+    for frame in (pl.read_csv(orders), pd.read_csv(orders)):
+        for name, table in clear(market, frame).items():
+            assert_frame_equal(table, expected[name], check_exact=True)
+
+
+def test_names_stay_text_and_the_price_is_the_midpoint() -> None:
+    trades = clear("auction", pl.DataFrame(PAIR))["trades"]
+    assert trades.rows() == [("1", "-wind", "=home", "s", "b", 1, 1.5, 0.25, 0.375)]
+
+
+def test_tables_without_trades_keep_their_types() -> None:
+    traded = clear("auction", pl.DataFrame(PAIR))
+    idle = clear("auction", pl.DataFrame(PAIR).head(1))
+    assert idle["trades"].is_empty()
+    assert all(idle[name].schema == traded[name].schema for name in traded)
+
+
+def test_turnover_may_exceed_64_bits() -> None:
+    large = pl.DataFrame(PAIR | {"price": [2000, 2000], "energy_kwh": [2_000_000] * 2})
+    frame = pl.concat([large] * 3).with_columns(order_id=pl.int_range(6))
+    with pytest.warns(SettingWarning):
+        assert clear("auction", frame)["slots"]["turnover"].to_list() == [1.2e10]
+
+
+@pytest.mark.parametrize("column", [{"energy_kwh": [2.0, 1 / 3]}, {"energy_wh": [2e3, 1e3 / 3]}])
+def test_floats_of_a_frame_are_rounded(column: dict[str, list[float]]) -> None:
+    frame = pd.DataFrame(PAIR).drop(columns="energy_kwh").assign(**column, price=2 / 3, slot=1.0)
+    trades = clear("auction", frame)["trades"]
+    assert trades.select("slot", "energy_kwh", "price_per_kwh").rows() == [("1", 0.333, 0.666667)]
+
+
+def test_files_are_not_rounded(tmp_path: Path) -> None:
+    pl.DataFrame(PAIR | {"energy_kwh": [2.0, 1 / 3]}).write_csv(tmp_path / "mine.csv")
+    assert list_problems("auction", tmp_path / "mine.csv") == ["mine.csv:3"]
+
+
+def test_currency_in_a_column_of_millionths_is_not_rounded_to_zero() -> None:
+    frame = pl.DataFrame(PAIR).rename({"price": "price_micro_per_kwh"})
+    assert list_problems("auction", frame) == ["orders:2", "orders:3"]
+
+
+def test_slots_may_be_times_with_a_zone() -> None:
+    frame = pd.DataFrame(PAIR).assign(slot=pd.Timestamp("2024-06-01 14:00", tz="Europe/Berlin"))
+    assert clear("auction", frame)["slots"]["slot"].to_list() == ["2024-06-01T12:00:00Z"]
+    naive = datetime(2024, 6, 1, tzinfo=UTC).replace(tzinfo=None)
+    assert list_problems("auction", frame.assign(slot=naive)) == ["orders:2", "orders:3"]
+
+
+def test_prices_in_cents_warn_at_the_callers_line() -> None:
+    with pytest.warns(SettingWarning) as caught:
+        clear("auction", pl.DataFrame(PAIR | {"price": [20, 30]}))
+    assert [warning.filename for warning in caught] == [__file__]
+
+
+def test_limit_is_reported_in_its_own_unit() -> None:
+    with pytest.raises(InputError, match=r"orders:2: .* 0\.67 .* 0\.2;"):
+        clear("auction", pl.DataFrame(PAIR | {"limit": [0.67, None]}))
+
+
+def test_problems_of_options_and_rows_come_together() -> None:
+    frame = pl.DataFrame(PAIR | {"side": ["sell", "bid"], "price": [0.2, float("nan")]})
+    problems = list_problems("auction", frame, tie="lot", retail=0.3)
+    assert problems == ["retail", "tie", "orders:2", "orders:3"]
+
+
+@pytest.mark.parametrize(
+    ("market", "data", "options", "expected"),
+    [
+        ("sharing", "orders.csv", {}, ["market"]),
+        (["auction"], "orders.csv", {}, ["market"]),
+        ("auction", PAIR, {}, ["orders"]),
+        ("auction", pl.LazyFrame(PAIR), {}, ["orders"]),
+        ("auction", pl.DataFrame(PAIR).clear(), {}, ["orders"]),
+        ("auction", pl.DataFrame(PAIR), {"tie": ["time"]}, ["tie"]),
+        ("auction", pl.DataFrame(PAIR), {"weights": [1]}, ["weights"]),
+        ("bilateral", "contracts.csv", {"retail": 0.3, "tie": 1}, ["tie", "readings", "feed_in"]),
+        ("microgrid", pl.DataFrame(PAIR), {"weights": "1234"}, ["weights", "data"]),
+        ("microgrid", "aeps22", {"weights": {1: 1, 2: 1, 3: 1, 4: 1}}, ["weights"]),
+        ("microgrid", "aeps22", {"weights": [1, 2]}, ["weights"]),
+        ("microgrid", "aeps22", {"weights": [1, 0, 1, -1]}, ["weights[1]", "weights[3]"]),
+    ],
+)
+def test_bad_arguments_are_rejected_by_name(
+    market: Any, data: Any, options: dict[str, Any], expected: list[str]
+) -> None:
+    assert list_problems(market, data, **options) == expected
+
+
+def test_microgrids_agree_with_the_command() -> None:
+    expected = run_command("microgrid", "aeps22")["microgrids"]
+    tables = clear("microgrid", "aeps22")
+    assert {row.pop("participant"): row for row in tables["members"].to_dicts()} == expected
+
+    money = ["alone", "together", "transfer"]
+    totals = tables["periods"].group_by("participant").agg(pl.col(*money, "net_sales_kwh").sum())
+    for row in totals.to_dicts():
+        member = expected[row["participant"]]
+        assert [row[name] for name in money] == pytest.approx([member[name] for name in money])
+        assert row["net_sales_kwh"] == pytest.approx(member["sold_kwh"] - member["bought_kwh"])
+    balances = tables["periods"].group_by("period").agg(pl.col("transfer").sum())
+    assert balances["transfer"].to_list() == pytest.approx([0] * 24, abs=1e-6)
+
+
+def test_window_as_dictionary_equals_its_file() -> None:
+    content = json.loads(WINDOW.read_text())
+    for microgrid, kind in zip(
+        content["microgrids"], (np.array, pd.Series, pl.Series, tuple), strict=True
+    ):
+        microgrid["load_kw"] = kind(microgrid["load_kw"])
+    expected = clear("microgrid", WINDOW)
+    for name, table in clear("microgrid", content).items():
+        assert_frame_equal(table, expected[name], check_exact=True)
+
+    content["microgrids"][0]["load_kw"][3] = np.nan
+    assert list_problems("microgrid", content) == ["window: microgrids[0].load_kw[3]"]
+
+
+def test_weights_divide_the_surplus() -> None:
+    gains = clear("microgrid", "aeps22", weights=np.array([1, 2, 3, 4]))["members"]["gain"]
+    assert (gains / gains.sum()).to_list() == pytest.approx([0.1, 0.2, 0.3, 0.4])
+
+
+@pytest.mark.parametrize("name", ["aeps22", "rural-quarters"])
+def test_load_microgrids_takes_the_names_of_run(name: str) -> None:
+    window = gridpact.load_microgrids(name)
+    members = clear("microgrid", name)["members"]
+    assert [id_.lower() for id_ in window.ids] == members["participant"].to_list()
+    cleared = gridpact.clear_microgrids(window.terms, window.bids)
+    assert cleared.net_costs.tolist() == pytest.approx(members["together"].to_list())
+
+
+def test_load_microgrids_prefers_a_file_to_a_built_in_name(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "aeps22").write_text(WINDOW.read_text().replace('"MG1"', '"mine"'))
+    monkeypatch.chdir(tmp_path)
+    assert gridpact.load_microgrids("aeps22").ids[0] == "mine"
