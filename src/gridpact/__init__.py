@@ -1,4 +1,4 @@
-"""gridpact: a shared, tamper-evident market for distributed electricity.
+"""gridpact: a local electricity market on a blockchain.
 
 What is listed here loads when it is first used, so that `import gridpact` is instant and needs
 nothing but the base dependencies. `docs/how-to/python.md` shows how to use it.
@@ -26,12 +26,17 @@ if TYPE_CHECKING:
         Result,
         SweepGains,
         audit,
+        clear,
         clear_auction,
         clear_microgrids,
+        convert_units,
         load_microgrids,
         member_env,
+        outsource,
         parallel_env,
         run,
+        simulate_consensus,
+        simulate_delegates,
         sweep,
         sweep_gains,
         trace,
@@ -57,12 +62,17 @@ __all__ = [
     "SweepGains",
     "__version__",
     "audit",
+    "clear",
     "clear_auction",
     "clear_microgrids",
+    "convert_units",
     "load_microgrids",
     "member_env",
+    "outsource",
     "parallel_env",
     "run",
+    "simulate_consensus",
+    "simulate_delegates",
     "sweep",
     "sweep_gains",
     "trace",
