@@ -4,7 +4,7 @@ import numpy as np
 import polars as pl
 import pytest
 
-from gridpact.apps.api.consensus import simulate_consensus, simulate_delegates
+from gridpact import simulate_consensus, simulate_delegates
 from gridpact.consensus.engines import REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError
 from gridpact.lab.simulator import ONE_PROFILE, Violation, world
