@@ -13,7 +13,7 @@ from gridpact.core.model import SlotPrices, SlotTariff
 from gridpact.core.units import QUANTITY_MAX, WH_PER_KWH
 from gridpact.ledger.rules.genesis import PAPER_SCORING, Market
 
-PRICE_MAX = 2000.0
+PRICE_MAX = 2000
 """Highest tariff for settling a contract file, in currency per kWh."""
 
 
