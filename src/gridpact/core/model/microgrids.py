@@ -235,7 +235,7 @@ class Row(IntEnum):
     STORED: CONTENT - CONTENT before - (charge x discharge permille) CHARGE
             + 10^6 DISCHARGE - 10^6 MISSING = 0
 
-    Source: [AEPS22], eqs. (10), (12).
+    Source: [AEPS22], section 1.1.1.
     """
 
     GREEN = 0

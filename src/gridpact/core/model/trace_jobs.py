@@ -162,7 +162,7 @@ class TraceJob(Wire, frozen=True):
     stands: Int64
     """Index of the accepted run; -1 while there is none. The name is a released JSON key."""
     rates: Digest
-    """Hash of the carbon rates, [SUN23] (37)-(39)."""
+    """Hash of the carbon rates, [SUN23] 4.2.4."""
     shares: list[Hash]
     """Hash of the carbon rates that concern each substation; empty until published."""
 

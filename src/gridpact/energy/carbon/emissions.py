@@ -27,7 +27,7 @@ TJ_PER_MWH = 0.0036
 class CoalCurve:
     """The coal consumption curve of a thermal unit, with its correction factors.
 
-    Source: [SUN23], eq. (20)-(21) of section 4.2.1, in the form of [WANG22].
+    Source: [SUN23], section 4.2.1, in the form of [WANG22].
     """
 
     a: float
@@ -64,7 +64,7 @@ class CoalCurve:
     def coal_t_per_mwh(self, p_mw: FloatArray) -> FloatArray:
         """Return the specific coal consumption at a given output; NaN if the unit is offline.
 
-        Eq. (20): w = zeta (a P + b + c / P), the fuel rate a P^2 + b P + c divided by P.
+        It is w = zeta (a P + b + c / P), the fuel rate a P^2 + b P + c divided by P.
         """
         power = np.asarray(p_mw, dtype=np.float64)
         running = power > 0.0

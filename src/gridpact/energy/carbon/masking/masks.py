@@ -10,7 +10,7 @@ cryptographic sense, because there is no uniform distribution over the reals.
 The caller supplies randomness as a function that returns a given number of bytes. Use
 `secrets.token_bytes`; a seeded generator is for tests only.
 
-Source: [SUN23], section 4.1.2-4.1.3, eq. (10)-(19), reconstructed, as our copy lacks the formulas.
+Source: [SUN23], sections 4.1.2 and 4.1.3, reconstructed, as our copy lacks the formulas.
 Ours: the offset has full rank. The paper's "random vector" could also mean a rank-one offset
 u v^T, which the provider can detect in B' and remove if L is sparse.
 """
@@ -104,7 +104,7 @@ def mask_problem(problem: Problem, mask: Mask) -> MaskedProblem:
 
 
 def unmask_solution(masked_mw: FloatArray, mask: Mask) -> FloatArray:
-    """Recover X from the masked solution X'. Source: eq. (15)-(17).
+    """Recover X from the masked solution X'. Source: section 4.1.3.
 
     Raises:
         MaskError: the solution has the wrong shape or is not finite.

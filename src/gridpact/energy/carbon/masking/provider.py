@@ -58,7 +58,7 @@ def solve_clear(problem: Problem) -> FloatArray:
 
 
 def price_clear(curves: Sequence[CoalCurve], p_mw: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """Return each unit's coal rate and CO2 intensity, unmasked. Source: [SUN23], eq. (20)-(21)."""
+    """Return each unit's coal rate and CO2 intensity, unmasked. Source: [SUN23], 4.2.1."""
     units = list(zip(curves, p_mw, strict=True))
     coal = np.array([float(curve.coal_t_per_mwh(p)) for curve, p in units])
     return coal, np.array([float(curve.t_per_mwh(p)) for curve, p in units])
