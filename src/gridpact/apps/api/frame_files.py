@@ -6,15 +6,18 @@ option is reported under the name of the function's argument.
 
 from __future__ import annotations
 
+import json
 import re
+from collections.abc import Mapping
 from contextlib import contextmanager
 from os import PathLike
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import polars as pl
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.scratch import scratch_folder
 from gridpact.energy.tables.data_frames import convert_frame
 from gridpact.energy.tables.header import compact_name
 
@@ -49,6 +52,48 @@ def locate_table(data: object, folder: Path, name: str) -> Path:
     file = folder / name
     frame.write_csv(file, float_scientific=False, datetime_format="%Y-%m-%d %H:%M:%S%.f")
     return file
+
+
+@contextmanager
+def locate_flow(flow: Any) -> Iterator[Any]:
+    """Yield a dictionary with the keys of a solved-flow file as such a file, and other flows as is.
+
+    Raises:
+        InputError: a value is neither a frame nor something that JSON can hold.
+    """
+    if not isinstance(flow, Mapping):
+        yield flow
+        return
+    content = {"format": "gridpact-solved-flow-1"} | {
+        key: _list_rows(value, f"flow[{key!r}]") if hasattr(value, "columns") else value
+        for key, value in flow.items()
+    }
+    try:
+        text = json.dumps(content)
+    except (TypeError, ValueError) as error:
+        message = f"{error}; pass frames, or lists of dictionaries with numbers and texts"
+        raise InputError([Problem("flow", message)]) from None
+    with scratch_folder() as folder:
+        file = folder / "flow.json"
+        file.write_text(text, "utf-8")
+        try:
+            yield file
+        except InputError as error:  # The caller has never seen that file.
+            problems = [
+                Problem(
+                    p.where.replace(str(file), "flow").replace(file.name, "flow"), p.message, p.code
+                )
+                for p in error.problems
+            ]
+            raise InputError(problems) from None
+
+
+def _list_rows(table: object, name: str) -> list[dict[str, object]]:
+    """Return a frame's rows without their empty cells, and with numbered buses as texts."""
+    frame = convert_frame(table, name)
+    ids = frame.select(pl.selectors.matches("^(id|bus|from_bus|to_bus)$")).cast(pl.String)
+    rows = frame.with_columns(ids).fill_nan(None).to_dicts()
+    return [{key: value for key, value in row.items() if value is not None} for row in rows]
 
 
 def _round_column(column: pl.Series) -> pl.Series:

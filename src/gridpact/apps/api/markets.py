@@ -85,7 +85,7 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
         InputError: the market, data or options are invalid; lists all problems.
         SolveError: no solver reaches the tolerances for the microgrids.
     Warns:
-        SettingWarning: the prices of orders look like cents.
+        SettingWarning: the prices of orders, or `retail`, look like cents.
 
     >>> import gridpact
     >>> gridpact.clear("auction", "orders.csv")["trades"]  # doctest: +SKIP

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal
 import msgspec
 import polars as pl
 
-from gridpact.apps.api.frame_files import use_python_names
+from gridpact.apps.api.frame_files import locate_flow, use_python_names
 from gridpact.apps.api.tracing import Factor, load_series
 from gridpact.apps.api.units import convert_units
 from gridpact.consensus.engines import REPLICA_ENGINES
@@ -58,7 +58,7 @@ class JobOptions:
 
 
 def outsource(
-    flow: str | Path | SolvedFlow,
+    flow: str | Path | Mapping[str, Any] | SolvedFlow,
     t_per_mwh: FloatArray | Sequence[float] | Mapping[str, Factor] | None = None,
     *,
     providers: Sequence[str] = ("honest",) * 3,
@@ -73,8 +73,8 @@ def outsource(
     `outsourcing`. A warning names each element of a network that the flow leaves out.
 
     Args:
-        flow: one snapshot, as for `trace`: a solved-flow file, a network, or a `SolvedFlow` of
-            `gridpact.core.model.carbon` whose arrays have one row.
+        flow: one snapshot, as for `trace`: a solved-flow file, a dictionary of its tables, a
+            network, or a `SolvedFlow` whose arrays have one row.
         t_per_mwh: emission factors, as for `trace`, but no intervals.
         providers: the behaviour of each provider; they are named `cloud-1`, `cloud-2` and so on. A
             provider is `honest`, or returns `zeros`, a result that is `scaled` up by 10 %, or one
@@ -113,8 +113,9 @@ def outsource(
     with use_python_names():
         problems = find_problems(options)
         try:
-            check_types(flow=(flow, PATH | SolvedFlow))
-            series = load_series(flow, t_per_mwh)
+            check_types(flow=(flow, PATH | Mapping | SolvedFlow))
+            with locate_flow(flow) as located:
+                series = load_series(located, t_per_mwh)
             if series.many:
                 message = "is a series of snapshots, but a job traces one; pass a single snapshot"
                 raise InputError([Problem("flow", message)])

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import numpy as np
 
-from gridpact.apps.api.frame_files import use_python_names
+from gridpact.apps.api.frame_files import locate_flow, use_python_names
 from gridpact.core.arguments import PATH, check_types
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model.carbon import FlowToTrace, SolvedFlow, Trace
@@ -119,7 +119,7 @@ class CarbonTrace:
 
 
 def trace(
-    flow: str | Path | SolvedFlow,
+    flow: str | Path | Mapping[str, Any] | SolvedFlow,
     t_per_mwh: FloatArray | Sequence[float] | Mapping[str, Factor] | None = None,
     *,
     imports: str | Path | None = None,
@@ -133,7 +133,8 @@ def trace(
 
     Args:
         flow: a file of solved flows, a network as `gridpact market trace` names it, or T snapshots
-            in memory.
+            in memory. A dictionary takes that file's keys, with `buses`, `sources` and `branches`
+            as polars or pandas frames.
         t_per_mwh: emission factors by source id, or by the groups `import` and `generation`. Each
             is t/MWh, a (low, high) interval, or a technology such as `pv-rooftop`. In-memory
             snapshots also accept an array of shape (G,) or (T, G).
@@ -164,8 +165,10 @@ def trace(
         meters=(meters, str),
         stores=(stores, Iterable),
     )
-    with use_python_names():
-        series = load_series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
+    with use_python_names(), locate_flow(flow) as located:
+        series = load_series(
+            located, t_per_mwh, imports, injections, at, hours, meters, tuple(stores)
+        )
         parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
     return CarbonTrace(join_parts(parts), series.hours, tuple(series.left_out))
 

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import json
+import re
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pandas as pd
 import polars as pl
 import pytest
 from tests.unit.apps.cli.small_run import call
@@ -154,3 +157,29 @@ def test_all_problems_have_their_python_names(arguments: dict[str, Any], names: 
         outsource(**{"flow": FEEDER, "t_per_mwh": [0.45, 0.0], **arguments})
     assert [problem.where for problem in caught.value.problems] == names
     assert "--" not in str(caught.value)
+
+
+@pytest.mark.parametrize("library", [pl, pd])
+def test_a_dictionary_of_frames_equals_its_file(library, tmp_path: Path) -> None:
+    tables = {
+        "buses": [{"id": 1}, {"id": 2, "load_mw": 15.0}],
+        "sources": [
+            {"id": "gas", "bus": 1, "p_mw": 10.0, "t_per_mwh": 0.4},
+            {"id": "sun", "bus": 2, "p_mw": 5.5, "technology": "pv-rooftop"},
+        ],
+        "branches": [{"id": "a", "from_bus": 1, "to_bus": 2, "p_from_mw": 10.0, "p_to_mw": -9.5}],
+    }
+    file = tmp_path / "flow.json"
+    text = json.dumps({"format": "gridpact-solved-flow-1", **tables})
+    file.write_text(re.sub(r'("(?:id|\w*bus)": )(\d)', r'\1"\2"', text))
+    flow = {name: library.DataFrame(rows) for name, rows in tables.items()}
+    assert trace(flow).loads.equals(trace(file).loads)
+    assert_loads_equal_trace(outsource(flow), file)
+
+
+@pytest.mark.parametrize("flow", [{}, {"buses": {1, 2}}, {"buses": pl.DataFrame({"name": ["a"]})}])
+@pytest.mark.parametrize("function", [trace, outsource])
+def test_a_faulty_dictionary_is_reported_as_the_flow(function, flow) -> None:
+    with pytest.raises(InputError) as caught:
+        function(flow)
+    assert all(re.match(r"flow(?!\.json)", problem.where) for problem in caught.value.problems)
