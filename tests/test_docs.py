@@ -191,7 +191,7 @@ def test_sending_a_transaction(
 
     monkeypatch.chdir(tmp_path)
     asyncio.run(begin())
-    (code,) = examples("how-to/python.md", "## Sending a transaction")
+    (code,) = examples("reference/python-transactions.md", "## Sending a transaction")
     for _ in range(2):
         exec(code, {})  # noqa: S102 - the page's own
     assert capsys.readouterr().out == "ACCEPTED\n" * 2

@@ -71,6 +71,7 @@ meter-formats meter-settings microgrid-study microgrids monthly-run moving natio
 neighbour-contracts network office-loss old-backups operating operator-messages orders-csv
 output-files outsourcing papers payments permissions personal-data preferences preview prices
 public-interface python python-actions python-api python-community python-invoices python-payments
+python-transactions
 qr-bill quorums readings readme real-settlement requests research results routing runbook
 running-a-node savings scenario scores security server serving setup-in-the-browser sharing
 simulate-meter-files simulator sources speed standing standing-instructions start-community

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import xml.etree.ElementTree as ET
 from html.parser import HTMLParser
 from pathlib import Path
 
@@ -84,3 +85,14 @@ def test_the_screenshots_of_the_readme_are_copied_unchanged(site, pages):
     copies = {site[address] for address in pages["readme.html"].loads if address.endswith(".png")}
     pictures = ROOT / "docs" / "pictures"
     assert copies == {(pictures / name).read_bytes() for name in ("demo.png", "ledger.png")}
+
+
+@pytest.mark.parametrize("path", sorted(ROOT.glob("docs/papers/*.md")), ids=lambda path: path.stem)
+def test_every_equation_becomes_valid_mathml(path: Path) -> None:
+    """The converter passes unknown commands and a `<` in text through."""
+    text = path.read_text("utf-8")
+    html = read_page("a.md", text, {"a.md": "a.html"}).html
+    formulas = re.findall(r"(?s)<math.*?</math>", html)
+    assert len(formulas) == text.count("```math") > 1
+    for formula in formulas:
+        assert "\\" not in "".join(ET.fromstring(formula).itertext())  # noqa: S314 - our own page
