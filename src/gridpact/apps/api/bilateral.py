@@ -55,15 +55,22 @@ def clear_contracts(  # noqa: PLR0913 - the options of the command
             time_zone=time_zone,
         )
     except InputError as error:
-        problems += error.problems
+        raise InputError([*problems, *error.problems]) from None
     if problems:
         raise InputError(problems)
     # Warn first, because a tariff in cents makes the reader reject contracts in currency.
     _warn_of_cents(options.tariff.retail_micro_per_kwh / MICRO_PER_CURRENCY)
     settlement, _ = settle_files(paths[0], paths[1], options)
     members = [{"participant": name, **sums} for name, sums in sum_by_member(settlement).items()]
+    contracts = pl.DataFrame(list_contracts(settlement))
+    if contracts.height and not (contracts["given_wh"] + contracts["taken_wh"]).sum():
+        message = (
+            "no seller exports and no buyer imports any contracted energy; check that import and "
+            "export, or seller and buyer, are not swapped"
+        )
+        warnings.warn(message, SettingWarning, stacklevel=3)  # the caller of `clear`
     return {
-        "contracts": pl.DataFrame(list_contracts(settlement)),
+        "contracts": contracts,
         "members": pl.DataFrame(members),
         "scores": pl.DataFrame(list_scores(settlement)),
     }

@@ -6,6 +6,7 @@ import reprlib
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import astuple
 from numbers import Integral, Real
+from typing import Any
 
 import numpy as np
 import polars as pl
@@ -234,7 +235,7 @@ def _is_engine_except(protocol: object, exceptions: Collection[str]) -> bool:
     return isinstance(protocol, str) and protocol in REPLICA_ENGINES and protocol not in exceptions
 
 
-def _check_validators(validators: int | Mapping[str, float], protocol: str) -> Iterator[Problem]:
+def _check_validators(validators: int | Mapping[Any, float], protocol: str) -> Iterator[Problem]:
     if not isinstance(validators, Mapping):
         for problem in _check_number("validators", validators, *_VALIDATORS, Integral):
             yield Problem(problem.where, f"{problem.message}, or a dictionary of weights by name")

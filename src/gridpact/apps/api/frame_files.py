@@ -7,6 +7,7 @@ option is reported under the name of the function's argument.
 from __future__ import annotations
 
 import json
+import math
 import re
 from collections.abc import Mapping
 from contextlib import contextmanager
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 _DECIMALS = {"microperkwh": 0, "perkwh": 6, "kwh": 3, "mwh": 6, "wh": 0}
 """Decimals that give whole Wh or millionths, by the first matching end of a column's name."""
 _DECIMALS_DEFAULT = 6
+_ID_COLUMNS = frozenset({"id", "bus", "from_bus", "to_bus"})
 _WRONG_UNIT_BELOW = 100
 """A column of Wh or millionths that has only fractions below this was meant in kWh or currency."""
 
@@ -65,8 +67,7 @@ def locate_flow(flow: Any) -> Iterator[Any]:
         yield flow
         return
     content = {"format": "gridpact-solved-flow-1"} | {
-        key: _list_rows(value, f"flow[{key!r}]") if hasattr(value, "columns") else value
-        for key, value in flow.items()
+        key: _list_rows(value) if _is_frame(value) else value for key, value in flow.items()
     }
     try:
         text = json.dumps(content)
@@ -88,12 +89,32 @@ def locate_flow(flow: Any) -> Iterator[Any]:
             raise InputError(problems) from None
 
 
-def _list_rows(table: object, name: str) -> list[dict[str, object]]:
+def _is_frame(value: object) -> bool:
+    return isinstance(value, pl.DataFrame) or hasattr(value, "to_records")
+
+
+def _list_rows(table: Any) -> list[dict[str, Any]]:
     """Return a frame's rows without their empty cells, and with numbered buses as texts."""
-    frame = convert_frame(table, name)
-    ids = frame.select(pl.selectors.matches("^(id|bus|from_bus|to_bus)$")).cast(pl.String)
-    rows = frame.with_columns(ids).fill_nan(None).to_dicts()
-    return [{key: value for key, value in row.items() if value is not None} for row in rows]
+    if isinstance(table, pl.DataFrame):
+        rows = table.to_dicts()
+    else:
+        rows = table.reset_index(drop=not any(table.index.names)).to_dict("records")
+    return [
+        {
+            key: str(value) if key in _ID_COLUMNS else value
+            for key, value in _drop_empty(row).items()
+        }
+        for row in rows
+    ]
+
+
+def _drop_empty(cells: Mapping[str, Any]) -> dict[str, Any]:
+    """Remove None and NaN, also from a cell that is a dictionary, such as a unit's `curve`."""
+    return {
+        key: _drop_empty(value) if isinstance(value, Mapping) else value
+        for key, value in cells.items()
+        if value is not None and not (isinstance(value, float) and math.isnan(value))
+    }
 
 
 def _round_column(column: pl.Series) -> pl.Series:

@@ -85,7 +85,8 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
         InputError: the market, data or options are invalid; lists all problems.
         SolveError: no solver reaches the tolerances for the microgrids.
     Warns:
-        SettingWarning: the prices of orders, or `retail`, look like cents.
+        SettingWarning: the prices of orders, or `retail`, look like cents, or no contract is
+            delivered at all.
 
     >>> import gridpact
     >>> gridpact.clear("auction", "orders.csv")["trades"]  # doctest: +SKIP
@@ -94,7 +95,7 @@ def clear(market: str, data: Any, **options: Any) -> dict[str, pl.DataFrame]:
         name: partial(_clear_orders, name) for name in order_books()
     }
     functions |= {"bilateral": clear_contracts, "microgrid": _clear_window}
-    if not isinstance(market, str) or market not in functions:
+    if market not in list(functions):  # The value may have no hash.
         message = f"{reprlib.repr(market)} is not one of: {', '.join(functions)}"
         raise InputError([Problem("market", message)])
     required = _list_options(functions[market])
@@ -147,6 +148,12 @@ def _clear_window(
         message = f"{reprlib.repr(weights)} is not a list of numbers; give one for each microgrid"
         problems.append(Problem("weights", message))
     try:
+        if hasattr(data, "columns"):
+            message = (
+                "is a data frame, but microgrids also have devices and prices; pass a dictionary "
+                "with the keys of a window file, as in `gridpact manual aeps22`"
+            )
+            raise InputError([Problem("data", message)])
         check_types(data=(data, PATH | Mapping))
         if isinstance(data, Mapping) and not _WINDOW_KEYS.isdisjoint(data):
             content = json.dumps(data, skipkeys=True, default=_convert_for_json)

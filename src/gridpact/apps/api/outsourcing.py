@@ -180,7 +180,7 @@ def find_problems(options: JobOptions) -> list[Problem]:
         ("--fee", options.fee, 0, AMOUNT_MAX),
         ("--centre-cost", options.centre_cost, 0, AMOUNT_MAX),
     ):
-        if not isinstance(number, Integral) or isinstance(number, bool):
+        if isinstance(number, bool) or not isinstance(number, Integral):
             message = f"{number!r} is not an integer; pass one in {low}..{high}"
             problems.append(Problem(option, message))
         elif not low <= int(number) <= high:

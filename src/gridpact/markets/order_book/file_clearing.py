@@ -27,7 +27,7 @@ def clear_order_file(file: Path, market: str, tie: str) -> list[tuple[SlotBook, 
         InputError: the tie rule is unknown or the file is invalid; lists all problems.
     """
     problems = []
-    if not isinstance(tie, str) or tie not in TIES:
+    if tie not in list(TIES):  # A caller's value may have no hash.
         problems.append(Problem("--tie", f"{tie!r} is not one of: {', '.join(TIES)}"))
     try:
         books = read_orders(file).books

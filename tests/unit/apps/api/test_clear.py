@@ -241,3 +241,9 @@ def test_load_microgrids_prefers_a_file_to_a_built_in_name(
     (tmp_path / "aeps22").write_text(WINDOW.read_text().replace('"MG1"', '"mine"'))
     monkeypatch.chdir(tmp_path)
     assert gridpact.load_microgrids("aeps22").ids[0] == "mine"
+
+
+def test_microgrids_are_no_single_frame():
+    with pytest.raises(InputError) as caught:
+        clear("microgrid", pl.DataFrame({"id": ["farm"], "load_kw": [1.0]}))
+    assert [problem.where for problem in caught.value.problems] == ["data"]

@@ -166,3 +166,10 @@ def test_prices_in_cents_give_a_warning_at_the_callers_line():
         settle(**cents)
     with warnings.catch_warnings(action="error"):
         settle()
+
+
+def test_swapped_directions_give_a_warning():
+    swapped = pl.read_csv(METERS).rename({"import_kwh": "export_kwh", "export_kwh": "import_kwh"})
+    with pytest.warns(SettingWarning) as caught:
+        settle(readings=swapped.fill_null(0))
+    assert [warning.filename for warning in caught] == [__file__]

@@ -136,7 +136,7 @@ def test_a_network_is_solved_and_its_omissions_are_warned_of() -> None:
         ({"mode": ["double"]}, ["mode"]),
         ({"fee": 0.5, "centre_cost": "5"}, ["fee", "centre_cost"]),
         ({"fee": True}, ["fee"]),
-        ({"flow": {"buses": []}}, ["flow"]),
+        ({"flow": ["buses"]}, ["flow"]),
         ({"flow": stack_flows([FEEDER, FEEDER])}, ["flow"]),
         ({"flow": with_ids(bus_ids=tuple("abca"))}, ["bus a"]),
         ({"flow": replace(FEEDER, p_load_mw=FEEDER.p_load_mw[:, :2])}, ["p_load_mw"]),
@@ -164,7 +164,7 @@ def test_a_dictionary_of_frames_equals_its_file(library, tmp_path: Path) -> None
     tables = {
         "buses": [{"id": 1}, {"id": 2, "load_mw": 15.0}],
         "sources": [
-            {"id": "gas", "bus": 1, "p_mw": 10.0, "t_per_mwh": 0.4},
+            {"id": "gas", "bus": 1, "p_mw": 10.0, "curve": {"a": 0.0, "b": 0.1, "c": 0.2}},
             {"id": "sun", "bus": 2, "p_mw": 5.5, "technology": "pv-rooftop"},
         ],
         "branches": [{"id": "a", "from_bus": 1, "to_bus": 2, "p_from_mw": 10.0, "p_to_mw": -9.5}],
@@ -173,6 +173,8 @@ def test_a_dictionary_of_frames_equals_its_file(library, tmp_path: Path) -> None
     text = json.dumps({"format": "gridpact-solved-flow-1", **tables})
     file.write_text(re.sub(r'("(?:id|\w*bus)": )(\d)', r'\1"\2"', text))
     flow = {name: library.DataFrame(rows) for name, rows in tables.items()}
+    if library is pd:
+        flow["buses"] = flow["buses"].set_index("id")
     assert trace(flow).loads.equals(trace(file).loads)
     assert_loads_equal_trace(outsource(flow), file)
 

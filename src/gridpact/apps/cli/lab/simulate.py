@@ -34,9 +34,7 @@ def simulate(
     ],
     profile: Annotated[
         str,
-        typer.Option(
-            help="Protocol variant: hardened, or paper (our reading of the publication)."
-        ),
+        typer.Option(help="Protocol variant: hardened, or paper (our reading of the publication)."),
     ] = "hardened",
     seeds: Annotated[
         str, typer.Option(help="Range of random seeds as A:B, excluding B.")

@@ -49,7 +49,7 @@ def parse_options(
     """
     problems = _check_prices(retail, feed_in, network_fee)
     for option, value, names in (("--split", split, SPLITS), ("--penalties", penalties, RULES)):
-        if not isinstance(value, str) or value not in names:
+        if value not in list(names):  # A caller's value may have no hash.
             problems.append(Problem(option, f"{value!r} is not one of: {', '.join(names)}"))
     problems += _check_minutes(contract_minutes)
     try:

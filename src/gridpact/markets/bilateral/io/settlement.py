@@ -69,6 +69,7 @@ def settle_files(file: Path, readings: Path, options: FileOptions) -> tuple[File
         InputError: all problems of both files, or the readings do not cover the contracts.
     """
     problems: list[Problem] = []
+    contracts: Sequence[FileContract] = ()
     try:
         contracts = read_contracts(file, options.tariff, options.zone)
     except InputError as error:
@@ -76,7 +77,7 @@ def settle_files(file: Path, readings: Path, options: FileOptions) -> tuple[File
     try:
         metered = read_metered(readings, options.zone)
     except InputError as error:
-        problems += error.problems
+        raise InputError([*problems, *error.problems]) from None
     if problems:
         raise InputError(problems)
     metered, readings_per_contract = aggregate_readings(contracts, metered, options.length_s)
