@@ -75,8 +75,9 @@ def test_the_paper_profile_proves_two_blocks_at_one_height() -> None:
     trio = Trio()
     trio.step("a", Propose(1, b"one"))
     assert trio.proofs["a"].keys() == {b"one"}
-    trio.step("b", Overdue())
-    trio.step("b", TimerFired("patience"))
+    for name in "bc":  # The leader changes only at a majority's request.
+        trio.step(name, Overdue())
+        trio.step(name, TimerFired("patience"))
     trio.step("b", Propose(1, b"other"))
     assert trio.proofs["b"].keys() == {b"other"}
     for name, payload in (("a", b"one"), ("b", b"other")):
