@@ -57,7 +57,7 @@ def test_changelog_starts_with_this_version_and_citation_names_the_latest_releas
 def test_citation_has_the_five_papers() -> None:
     citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
     sources = (ROOT / "docs" / "reference/sources.md").read_text(encoding="utf-8")
-    _, _, papers = sources.partition("## Reproduced papers\n")
+    _, _, papers = sources.partition("## The five papers\n")
     papers, _, _ = papers.partition("\n## ")
     cited = citation["references"]
     assert len(cited) == len(re.findall(r"^\| \[", papers, re.MULTILINE)) == 5

@@ -48,9 +48,8 @@ def test_bare_run_has_none_of_these_parts(trading_run: RunResult) -> None:
     ids = {element.attributes.get("id") for element in page.all("section")}
     assert ids.isdisjoint(PHYSICAL)
     links = [link.attributes["href"] for link in page.all("a") if "download" not in link.attributes]
-    assert links == [f"#{name}" for name in ("energy", "prices", "bills")] + [
-        f"#{name}" for name in ("order-book", "ledger", "method")
-    ]
+    parts = ("energy", "prices", "order-book", "bills", "ledger", "method")
+    assert links == [f"#{name}" for name in parts]
 
 
 def test_every_part_is_linked_and_there(full_run: RunResult) -> None:
