@@ -82,6 +82,14 @@ def have_agents_ordered(folder: Path, day: date) -> bool:
         return all(view.value(key) is not None for key in keys)
 
 
+def are_prices_signed(folder: Path) -> bool:
+    # The recorder may import this module with the source of 0.5.0, which lacks these prices.
+    from gridpact.ledger.rules.own_prices import own_prices_key
+
+    with read_ledger(folder / OFFICE / LEDGER) as view:
+        return all(view.value(own_prices_key(member, MARKET)) for member in (ADA, BEN, CLEO))
+
+
 @contextmanager
 def trade(folder: Path, day: date, *homes: str) -> Iterator[Processes]:
     """Run the nodes from 12:05, and yield once the market has done all that is due.
@@ -195,6 +203,8 @@ def trade_on_new_terms(folder: Path) -> None:
     options = [word for term in terms for word in ("--term", term)]
     with run_nodes(folder, "2024-11-05 10:00", *QUORUM) as nodes:
         adopt(folder, nodes, *options, "--from", NEW_TERMS_DAY)
+        # The day opens as soon as the nodes start again, so its prices must be signed now.
+        nodes.wait_until(lambda: are_prices_signed(folder))
     for day in (5, 6):
         with trade(folder, date(2024, 11, day), *QUORUM):
             pass
