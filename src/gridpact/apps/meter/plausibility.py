@@ -15,7 +15,7 @@ from gridpact.core.units import MS_PER_DAY
 MINUTE_MS = 60_000
 HOUR_MS = 60 * MINUTE_MS
 MAX_PERIOD_MS = 330_000
-"""Longest interval in which a load is told from a jump of the register; Tasmota's is 300 s."""
+"""Longest reading interval that distinguishes a load from a jump; Tasmota's is 300 s."""
 _MAX_UNSAVED_MS = 15 * MINUTE_MS
 """A saved value lags by at most this time at the highest power: by default 25 kWh, a home's day."""
 

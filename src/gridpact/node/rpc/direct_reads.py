@@ -18,7 +18,7 @@ from gridpact.node.rpc.client import Connection, DisconnectedError, RemoteEngine
 
 
 class DirectReadEngine(RemoteEngine):
-    """The client of a ledger's only writer, or of one that is told whenever another has written.
+    """A client that reads its validator directly, and must be notified of other writers.
 
     The first read on each connection goes through consensus, and so does the first after
     `note_foreign_write`. The validators must know `LocalValues`, which older releases do not.

@@ -92,7 +92,7 @@ def run(
         problems=_check_engine(engine, validators),
     )
     target = _choose_folder(out, chosen.name, replace)
-    # Whoever chooses a network engine wants to see its consensus.
+    # A sweep runs no consensus, so it cannot replace a run on a network engine.
     if scenario is not None and engine not in NETWORK_ENGINES and not as_json:
         _suggest_sweep(scenario, chosen, {"days": days, "market": market})
     with (
