@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
+import zlib
 from base64 import b64encode
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
@@ -153,6 +154,38 @@ def test_forgeries_are_refused_for_the_reason_that_verify_names(
         message = page.locator("#result dd").text_content() or "nothing"
         assert (name, result.code > 0, reason != "") == (name, True, True)
         assert f": {beginning(message)}" in result.err, name
+
+
+def test_a_photo_is_not_called_a_forgery(issued: Invoices, page: Page) -> None:
+    assert check_file(page, b"\x89PNG\r\n\x1a\n", issued.code)[0] == "no-pdf"
+    assert page.locator(".verdict.unchecked").count() == 1
+
+
+def write_objects(objects: list[bytes]) -> bytes:
+    """Return a PDF whose tree of attachments is object 1, the first of the given ones."""
+    objects = [*objects, b"<</Names<</EmbeddedFiles 1 0 R>>>>"]
+    data, table = b"%PDF-1.7\n", b"xref\n1 %d\n" % len(objects)
+    for number, content in enumerate(objects, 1):
+        table += b"%010d 00000 n \n" % len(data)
+        data += b"%d 0 obj %s endobj\n" % (number, content)
+    trailer = b"trailer<</Root %d 0 R>>\nstartxref\n%d\n%%%%EOF" % (len(objects), len(data))
+    return data + table + trailer
+
+
+def test_the_reader_ends_on_objects_that_refer_to_each_other(issued: Invoices, page: Page) -> None:
+    circle = [b"<</Kids[2 0 R]>>", b"<</Kids[1 0 R]>>"]
+    billions_of_paths = [b"<</Kids[%s]>>" % (b"%d 0 R " % child * 9) for child in range(2, 30)]
+    zeros = zlib.compress(bytes(2**25))
+    stream = b"<</Filter/FlateDecode/Length %d>>stream\n%s\nendstream" % (len(zeros), zeros)
+    names = b"(1.proof.json)<</EF<</F 2 0 R>>>>"
+    for objects in (
+        circle,
+        [*billions_of_paths, b"<<>>"],
+        [b"<</Names[%s]>>" % (names * 900), stream],
+        [b"<</Names[%s]>>" % (names * 2000), b"<</Length 0>>stream\nendstream"],
+    ):
+        assert check_file(page, write_objects(objects), issued.code)[0] == "damaged"
+    assert check_file(page, write_objects([b"<<>>"]), issued.code)[0] == "no-proof"
 
 
 def test_invoices_in_sellers_names_are_proved_and_a_changed_gift_is_not(

@@ -198,6 +198,11 @@ def a_pdf_that_was_printed(sent: Sent, chance: Random) -> None:
 
 
 @forgery
+def a_photo(sent: Sent, chance: Random) -> None:
+    sent.whole, sent.code = b"\xff\xd8\xff\xe0" + chance.randbytes(100), "0" * 64
+
+
+@forgery
 def a_pdf_cut_off(sent: Sent, chance: Random) -> None:
     sent.whole = sent.file()[: chance.randrange(100, 1000)]
 

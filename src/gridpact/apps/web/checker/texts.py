@@ -149,6 +149,11 @@ TEXTS = {
         "For a saved proof it has 64 characters, only digits and a to f. You entered {letters}.",
         letters="{letters}",
     ),
+    "no-pdf.title": Message("This file is not a PDF"),
+    "no-pdf.text": Message(
+        "A photo or a scan cannot be checked. Choose the PDF from the e-mail, or ask the office "
+        "for it."
+    ),
     "no-proof.title": Message("There is no proof in this PDF"),
     "no-proof.text": Message(
         "Take the file that you received. Printing, scanning or saving a PDF anew loses its proof."

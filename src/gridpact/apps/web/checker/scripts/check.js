@@ -54,6 +54,9 @@ async function inPage(data) {
 export async function check(data, typed) {
   const code = (typed ?? "").replace(/\s+/g, "").toLowerCase();
   const isPage = same(data.subarray(0, PDF.length), PDF);
+  // A photo was never a proof, so it is no sign that somebody has changed one.
+  must(isPage || /^\s*\{/.test(new TextDecoder().decode(data.subarray(0, 100))), "no-pdf",
+    "not a gridpact proof: neither a PDF nor JSON");
   const { xml, proof, sources = [], recipient } =
     isPage ? await inPage(data) : { xml: null, proof: data };
   if (typed !== null) requireCode(code, isPage, typed);

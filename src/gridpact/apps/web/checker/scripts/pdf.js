@@ -4,7 +4,9 @@
 
 import { must } from "./refusal.js";
 
-const LARGEST = 2 ** 26;
+// Objects can name each other any number of times, so a small file could keep us busy for years.
+// Each limit therefore holds for the whole file, and counts an object each time that it is read.
+const MAX_SYNTAX_BYTES = 2 ** 23, MAX_STREAM_BYTES = 2 ** 26, MAX_FILES = 1000;
 const DEPTH = 32;
 const SPACES = new Set([0, 9, 10, 12, 13, 32]);
 const ENDS = new Set([...SPACES, ...Array.from("()<>[]{}/%", (letter) => letter.charCodeAt(0))]);
@@ -14,32 +16,46 @@ function demand(holds, what) {
   must(holds, "damaged", `cannot be read: ${what}`);
 }
 
+/** Return a function that counts bytes, and throws once they exceed a limit. */
+function limitBytes(limit, what) {
+  let total = 0;
+  return (count) => {
+    total += count;
+    demand(total <= limit, what);
+  };
+}
+
 /** Reads one object after the other from a place in the file. */
 class Reader {
-  constructor(data, at) {
+  constructor({ data, countSyntax }, at) {
     demand(Number.isInteger(at) && at >= 0 && at < data.length, "a place outside of the file");
-    Object.assign(this, { data, at });
+    Object.assign(this, { data, countSyntax, at });
+  }
+
+  advance(count = 1) {
+    this.countSyntax(count);
+    this.at += count;
   }
 
   skip() {
     for (;;) {
-      while (SPACES.has(this.data[this.at])) this.at++;
+      while (SPACES.has(this.data[this.at])) this.advance();
       if (this.data[this.at] !== 0x25) return;
-      while (this.at < this.data.length && ![10, 13].includes(this.data[this.at])) this.at++;
+      while (this.at < this.data.length && ![10, 13].includes(this.data[this.at])) this.advance();
     }
   }
 
   takes(mark) {
     const found = Array.from(mark).every((letter, place) =>
       this.data[this.at + place] === letter.charCodeAt(0));
-    if (found) this.at += mark.length;
+    if (found) this.advance(mark.length);
     return found;
   }
 
   word() {
     this.skip();
     const start = this.at;
-    while (this.at < this.data.length && !ENDS.has(this.data[this.at])) this.at++;
+    while (this.at < this.data.length && !ENDS.has(this.data[this.at])) this.advance();
     return String.fromCharCode(...this.data.subarray(start, Math.min(this.at, start + 200)));
   }
 
@@ -86,13 +102,13 @@ class Reader {
 
   string() {
     let text = "";
-    for (let open = 1; ; this.at++) {
+    for (let open = 1; ; this.advance()) {
       demand(this.at < this.data.length, "text without an end");
       let letter = String.fromCharCode(this.data[this.at]);
       open += (letter === "(") - (letter === ")");
       if (!open) break;
       if (letter === "\\") {
-        this.at++;
+        this.advance();
         const octal = /^[0-7]{1,3}/.exec(
           String.fromCharCode(...this.data.subarray(this.at, this.at + 3)));
         letter = String.fromCharCode(octal ? parseInt(octal[0], 8) : this.data[this.at]);
@@ -101,7 +117,7 @@ class Reader {
       }
       text += letter;
     }
-    this.at++;
+    this.advance();
     return named(text);
   }
 
@@ -121,16 +137,13 @@ function named(text) {
   return { text: String.fromCharCode(...codes) };
 }
 
-/** Inflate a stream, as far as no file that is a document goes. */
-async function inflated(data) {
+async function inflated(data, countStream) {
   const stream = new Blob([data]).stream().pipeThrough(new DecompressionStream("deflate"));
   const parts = [];
-  let size = 0;
   for (const reader = stream.getReader(); ;) {
     const { done, value } = await reader.read().catch(() => demand(false, "a damaged stream"));
     if (done) return new Uint8Array(await new Blob(parts).arrayBuffer());
-    size += value.length;
-    demand(size <= LARGEST, "an attached file is too large");
+    countStream(value.length);
     parts.push(value);
   }
 }
@@ -138,6 +151,8 @@ async function inflated(data) {
 class Pdf {
   constructor(data) {
     this.data = data;
+    this.countSyntax = limitBytes(MAX_SYNTAX_BYTES, "its objects refer to each other too often");
+    this.countStream = limitBytes(MAX_STREAM_BYTES, "its attached files are too large");
     this.places = new Map();
     const end = String.fromCharCode(...data.subarray(-1024));
     const start = /startxref\s+(\d+)\s+%%EOF\s*$/.exec(end);
@@ -152,7 +167,7 @@ class Pdf {
     for (let at = start; at !== undefined; ) {
       demand(!seen.has(at), "tables in a circle");
       seen.add(at);
-      const reader = new Reader(this.data, at);
+      const reader = new Reader(this, at);
       must(reader.word() === "xref", "resaved", "its table of objects is packed");
       for (reader.skip(); !reader.takes("trailer"); reader.skip()) this.section(reader);
       const trailer = reader.value();
@@ -182,7 +197,7 @@ class Pdf {
   }
 
   behind(number) {
-    const reader = new Reader(this.data, this.places.get(number) ?? -1);
+    const reader = new Reader(this, this.places.get(number) ?? -1);
     demand(reader.natural() === number, `object ${number} is elsewhere`);
     reader.natural();
     demand(reader.word() === "obj", `object ${number} is elsewhere`);
@@ -199,11 +214,12 @@ class Pdf {
     reader.takes("\n");
     const length = this.follow(about.get("/Length"));
     const content = this.data.subarray(reader.at, reader.at + length);
+    this.countStream(content.length);
     reader.at += length;
     demand(reader.word() === "endstream", "an attached file is cut off");
     const filter = [this.follow(about.get("/Filter")) ?? []].flat();
     demand(filter.every((name) => name === "/FlateDecode") && filter.length < 2, "unknown packing");
-    return filter.length ? inflated(content) : content;
+    return filter.length ? inflated(content, this.countStream) : content;
   }
 
   /** Pairs of name and description, from a tree of them. */
@@ -226,8 +242,10 @@ export async function attachedFiles(data, isWanted) {
   demand(root instanceof Map, "its contents are missing");
   const names = pdf.follow(root.get("/Names"));
   const listed = names instanceof Map ? pdf.names(names.get("/EmbeddedFiles")) : [];
+  const wanted = listed.filter(([name]) => isWanted(name));
+  demand(wanted.length <= MAX_FILES, "it has too many attached files");
   const files = [];
-  for (const [name, description] of listed.filter(([name]) => isWanted(name))) {
+  for (const [name, description] of wanted) {
     const held = pdf.follow(pdf.follow(description)?.get?.("/EF"));
     files.push([name, await pdf.stream(held?.get?.("/F"))]);
   }
