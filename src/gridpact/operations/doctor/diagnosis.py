@@ -27,6 +27,7 @@ from gridpact.operations.doctor.facts import read_ledger_facts, read_validator_f
 from gridpact.operations.doctor.findings import Finding
 from gridpact.operations.doctor.keys import check_keys
 from gridpact.operations.doctor.removal import is_removal_reported
+from gridpact.operations.doctor.rules_support import check_newer_rules
 from gridpact.operations.doctor.versions import check_versions
 
 
@@ -101,6 +102,8 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
     asked: dict[str, Probe] = probes or {}
     statuses = {name: probe.received for name, probe in asked.items() if probe.received}
     versions = list(check_versions(ledger, asked))
+    if validator is not None and ledger is not None and not is_removed:
+        versions += check_newer_rules(folder, validator.own.name, ledger, asked)
     if validator is not None and validator.engine == COMETBFT:
         versions += check_cometbft()
     areas = {

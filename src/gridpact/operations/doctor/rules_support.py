@@ -1,4 +1,4 @@
-"""The validators that could not follow an upgrade of the rules, according to their own reports.
+"""Whether the validators could follow an upgrade of the rules, according to their own reports.
 
 A validator ignores a request for rules that its release lacks, and tells nobody. The request then
 stays pending and holds up all later transactions of its sender, so it must not be sent too early.
@@ -7,6 +7,8 @@ The reports are unverified, and consensus never depends on them.
 
 from __future__ import annotations
 
+import shlex
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +18,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.core.version import __version__
 from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE
 from gridpact.node.client.outages import NodeDownError
 from gridpact.node.client.submission import read_peer_status, require_node, runs_by_itself
 from gridpact.node.membership.layout import LEDGER
@@ -23,7 +26,8 @@ from gridpact.node.membership.quorum import has_quorum
 from gridpact.node.p2p.probe import Probe, ProbeOutcome
 from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.runtime.loops import starts_a_loop
-from gridpact.operations.doctor.facts import read_ledger_facts, read_validator_facts
+from gridpact.operations.doctor.facts import LedgerFacts, read_ledger_facts, read_validator_facts
+from gridpact.operations.doctor.findings import Finding
 from gridpact.operations.doctor.ports import probe_peers
 
 _LAST_UNREPORTED = 5, "0.1.0"
@@ -77,11 +81,10 @@ def survey_rules(folder: Path, version: int) -> RulesSupport:
     if not runs_by_itself(folder / LEDGER):
         return RulesSupport(version, {}, [], has_quorum=True)
     validator, ledger = read_validator_facts(folder), read_ledger_facts(folder)
-    releases = {name: _read_release(probe) for name, probe in probe_peers(validator).items()}
-    releases[validator.own.name] = RULES_VERSION, __version__
+    releases = _read_releases(validator.own.name, ledger, probe_peers(validator))
     outdated, unreachable, ready = {}, [], []
-    for name in ledger.seats.list_connected():
-        if (release := releases.get(name)) is None:
+    for name, release in releases.items():
+        if release is None:
             unreachable.append(name)
         elif release[0] < version:
             outdated[name] = release[1]
@@ -94,6 +97,32 @@ def survey_rules(folder: Path, version: int) -> RulesSupport:
     return RulesSupport(
         version, outdated, unreachable, has_quorum(validator.engine, weights, ready)
     )
+
+
+def check_newer_rules(
+    folder: Path, own_name: str, ledger: LedgerFacts, probes: Mapping[str, Probe]
+) -> Iterator[Finding]:
+    """Report if all validators have the next version of the rules, and nobody has proposed it."""
+    if ledger.rules < GOVERNANCE_SINCE:  # These rules have no proposals; the office raises them.
+        return
+    version = ledger.rules + 1  # A proposal cannot skip a version.
+    releases = _read_releases(own_name, ledger, probes).values()
+    is_supported = all(release is not None and release[0] >= version for release in releases)
+    if is_supported and all(item.request.changes.rules != version for item in ledger.proposals):
+        message = (
+            f"All validators could adopt rules version {version}. Until they do, the ledger lacks "
+            "its features and safeguards."
+        )
+        command = f"gridpact validator proposal new {shlex.quote(str(folder))} --rules {version}"
+        yield Finding("upgrade", "warning", message, f"Propose it with `{command}`.")
+
+
+def _read_releases(
+    own_name: str, ledger: LedgerFacts, probes: Mapping[str, Probe]
+) -> dict[str, tuple[int, str] | None]:
+    releases = {name: _read_release(probe) for name, probe in probes.items()}
+    releases[own_name] = RULES_VERSION, __version__
+    return {name: releases.get(name) for name in ledger.seats.list_connected()}
 
 
 def _read_release(probe: Probe) -> tuple[int, str] | None:

@@ -1,5 +1,6 @@
 """Requests for new rules among peers that really report an older release, or nothing."""
 
+import shlex
 from contextlib import closing
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -16,6 +17,7 @@ from tests.unit.operations.doctor.consortium import (
     Consortium,
     D,
     create_consortium,
+    examine,
 )
 
 from gridpact.community import office
@@ -66,6 +68,25 @@ def net(original, tmp_path, monkeypatch):
 def listen(net, releases):
     for name, fields in releases.items():
         net.listen(name, AlteredStatus(**fields))
+
+
+@pytest.mark.parametrize("last", [{D: OLD}, {}], ids=["outdated", "unreachable"])
+def test_doctor_suggests_no_rules_that_one_validator_may_lack(net, last):
+    listen(net, {B: NEW, C: NEW, **last})
+    assert examine(net.home, "upgrade") == []
+
+
+def test_doctor_suggests_the_next_rules_until_they_are_proposed(net):
+    listen(net, {name: {"rules": NEXT + 1} for name in (B, C, D)})
+
+    def list_remedies():
+        findings = call("doctor", net.home, "--json").json["findings"]
+        rows = [row for row in findings if (row["check"], row["level"]) == ("upgrade", "warning")]
+        return [row["remedy"] for row in rows]
+
+    (remedy,) = list_remedies()
+    assert call(*shlex.split(remedy.split("`")[1])[1:]).code == 0
+    assert (net.sent, list_remedies()) == ([Kind.PROPOSE], [])
 
 
 def test_the_survey_tells_old_releases_from_missing_answers(net):
