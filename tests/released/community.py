@@ -145,9 +145,9 @@ def admit_members(folder: Path, table: str = MEMBERS) -> None:
     run_office(folder, "members", "members.csv")
 
 
-def import_readings(folder: Path, first: date, days: int) -> None:
+def import_readings(folder: Path, first: date, days: int, extra_wh: int = 0) -> None:
     path = folder / "readings.csv"
-    write_readings(path, first, days)
+    write_readings(path, first, days, extra_wh)
     run_office(folder, "import", path.name)
     path.unlink()
 

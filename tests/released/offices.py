@@ -28,8 +28,10 @@ from gridpact.community.actions.battery_reports import report_battery
 from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.membership.battery_reports import list_battery_reports
 from gridpact.community.office import MARKET
+from gridpact.core.model import CarbonStatement
 from gridpact.ledger.carbon.corrections import read_corrected_carbon
 from gridpact.ledger.carbon.days import get_carbon_day
+from gridpact.ledger.rules.keys import carbon_key
 from gridpact.operations.view import read_ledger
 
 TRADING_MEMBERS = """\
@@ -46,9 +48,9 @@ TIME_OF_DAY = "10:00-13:00 mon-fri feed_in=5; 15:00-18:00 retail=42"
 def record_trading(folder: Path) -> None:
     """Record a sharing community that has moved to an auction, on a stepped clock.
 
-    September is invoiced and archived. The market stops in the night to 3 October, with open orders
-    and with trades that wait for their readings. Ben's plant burns gas, and the prices of the
-    members' suppliers bind. All time windows lie in hours in which the plant runs.
+    September is corrected, invoiced and archived. The market stops in the night to 3 October, with
+    open orders and with trades that wait for their readings. Ben's plant burns gas, and the prices
+    of the members' suppliers apply. All time windows lie in hours in which the plant runs.
     """
     with at_time("2024-09-29 10:00"):
         create_community(folder)
@@ -76,6 +78,7 @@ def record_trading(folder: Path) -> None:
     run_office(folder, "advance", "2024-10-01")
     import_readings(folder, date(2024, 9, 29), 2)
     run_office(folder, "advance", "2024-10-03")
+    import_readings(folder, date(2024, 9, 30), 1, extra_wh=400)  # This day is final by now.
     run_office(folder, "close", "2024-09")
     write_readings(folder / "october.csv", date(2024, 10, 1), 3)
     report_charge(folder)
@@ -85,6 +88,7 @@ def record_trading(folder: Path) -> None:
         afterwards={"carbon": read_carbon},
         battery=read_battery(folder),
         suppliers=read_suppliers(folder),
+        corrected_carbon=read_carbon_correction(folder),
     )
 
 
@@ -119,6 +123,15 @@ def read_carbon(folder: Path) -> dict[str, object]:
         "load_ug": statement.load_ug,
         "bought_ug": statement.bought_ug,
     }
+
+
+def read_carbon_correction(folder: Path) -> dict[str, int]:
+    """Return the carbon of Ada's consumption on 30 September, before and after its correction."""
+    with read_ledger(folder / "sonnfeld/ledger") as view:
+        allocated = view.get(carbon_key("m1", "2024-09-30"), CarbonStatement)
+        corrected = read_corrected_carbon(view, "m1", "2024-09-30")
+    assert corrected.load_ug > allocated.load_ug
+    return {"allocated_ug": allocated.load_ug, "corrected_ug": corrected.load_ug}
 
 
 def report_charge(folder: Path) -> None:

@@ -21,6 +21,7 @@ from tests.released import (
     network,
     offices,
     partners,
+    profiles,
     surface,
     upgrade,
     write,
@@ -44,6 +45,7 @@ IN_OWN_FOLDER = {
     "partners": partners.record,
     "live": live_market.record,
     "meter": meter.record,
+    "profiles": profiles.record,
     "three-validators": partial(network.record, engine="raft", validators=3),
     "four-validators": partial(network.record, engine="pbft", validators=4),
 }

@@ -66,6 +66,8 @@ def test_trading_community_bills_its_next_month(folder, expected):
     check_september(folder, expected)
     if "battery" in expected:  # Releases before 0.4.0 have no battery plans.
         assert offices.read_battery(folder) == expected["battery"]
+    if "corrected_carbon" in expected:  # Recordings before 0.7.0 have no correction.
+        assert offices.read_carbon_correction(folder) == expected["corrected_carbon"]
     assert resume_trading(folder) == expected["october"]
     if "suppliers" in expected:  # Releases before 0.6.0 have neither binding prices nor fuels.
         assert offices.read_suppliers(folder) == expected["suppliers"]
