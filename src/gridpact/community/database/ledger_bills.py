@@ -49,6 +49,16 @@ def _derive_name(prefix: str, name: str) -> str:
     return seller_bill(derived, seller) if (seller := parse_seller(name)) else derived
 
 
+def name_substitute(key: BillKey) -> BillKey:
+    """Return the key that a bill takes if its own is no longer free."""
+    return BillKey(key.member, _derive_name(f"{key.period[:12]}.again", key.name))
+
+
+def name_reversal(key: BillKey) -> BillKey:
+    """Return the first choice of a key for the entry that takes another one back."""
+    return BillKey(key.member, _derive_name("reversal", key.name))
+
+
 class LedgerBills:
     """Looks up the office's bills on the ledger, and the ledger's in the office's database."""
 
@@ -64,7 +74,7 @@ class LedgerBills:
         while key in self.reversed or (
             not self._entries.is_issued(key) and archive_key(key.name) in self._entries
         ):
-            key = BillKey(member, _derive_name(f"{key.period[:12]}.again", key.name))
+            key = name_substitute(key)
         return key
 
     def is_closed(self, member: str, name: str) -> bool:
@@ -77,7 +87,7 @@ class LedgerBills:
 
     def locate_reversal(self, key: BillKey) -> BillKey:
         """Return the key under which an entry's amount is taken back."""
-        return self.locate(key.member, _derive_name("reversal", key.name))
+        return self.locate(*name_reversal(key))
 
     def sum_posted(self, key: BillKey) -> int:
         """Return the nano-units that the reversal of an entry takes back; + is a credit."""

@@ -80,8 +80,11 @@ class Finding(StrEnum):
         return self not in {Finding.CONFIRMED, Finding.BEHIND, Finding.BEFORE}
 
 
-def look_up_block(ledger: Path, claim: BlockClaim) -> Finding:
+def look_up_block(ledger: Path, claim: BlockClaim, *, is_running: bool = True) -> Finding:
     """Compare a block with a ledger and its predecessors, by reading the rows of one bill.
+
+    Args:
+        is_running: whether the ledger's node runs, and so would have heard of a move.
 
     Raises:
         InputError: the folder holds no ledger.
@@ -91,7 +94,10 @@ def look_up_block(ledger: Path, claim: BlockClaim) -> Finding:
         if genesis_hash(store.genesis) == claim.ledger:
             return _look_up_stored(store, claim, store)
         # The validators may have moved on while this one was down.
-        if store.encoded_value(PAUSE) or store.encoded_value(HANDOVER):
+        is_moving = store.encoded_value(PAUSE) or store.encoded_value(HANDOVER)
+        height = store.height()
+        is_later = height == 0 or claim.time_s > store.record(height).time_s
+        if is_moving or (is_later and not is_running):
             finding = Finding.BEHIND
         else:
             finding = _judge_unknown_ledger(store, claim)

@@ -20,6 +20,7 @@ from gridpact.node.rpc.node_state import request_node_state
 from gridpact.node.rpc.server import is_listening, rpc_socket_path
 from gridpact.operations.doctor import ports
 from gridpact.operations.doctor.clocks import check_clocks
+from gridpact.operations.doctor.community_account import check_community_account
 from gridpact.operations.doctor.conditions import check_cometbft, check_conditions
 from gridpact.operations.doctor.disk import check_disk, check_office_files
 from gridpact.operations.doctor.duties import check_duties
@@ -99,6 +100,8 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
             duties += check_duties(folder, is_running=is_running)
         except GridpactError as error:
             duties.append(Finding("overdue", "error", str(error), "Correct it, and check again."))
+    if is_readable and validator is not None:
+        duties += check_community_account(folder, validator.own.name)
     asked: dict[str, Probe] = probes or {}
     statuses = {name: probe.received for name, probe in asked.items() if probe.received}
     versions = list(check_versions(ledger, asked))

@@ -9,11 +9,15 @@ import typer
 
 from gridpact.apps.cli.output import EXIT_BAD_INPUT, print_json
 from gridpact.apps.cli.proofs.entry_text import verify_entry
+from gridpact.apps.cli.proofs.partner_text import describe_values
 from gridpact.community.billing.commit_attachment import COMMIT
 from gridpact.community.billing.recipients import RECIPIENT
-from gridpact.community.office import SETTINGS
+from gridpact.community.invoicing.received_pdf import STORED_FORM
+from gridpact.community.office import LEDGER, SETTINGS
+from gridpact.community.views.proofs.claims import build_document_claim
 from gridpact.community.views.proofs.comparison import compare_with_proof
 from gridpact.community.views.proofs.invoice_data import read_invoice_data
+from gridpact.community.views.proofs.issued import Status
 from gridpact.community.views.proofs.recipient import compare_recipient
 from gridpact.community.views.proofs.trust import Confirmation, UnconfirmedError, confirm_block
 from gridpact.ledger.app.genesis_files import genesis_from_bytes
@@ -21,6 +25,7 @@ from gridpact.ledger.app.proof_values import open_claim
 from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.check_code import HASH_DIGITS, digits_from
 from gridpact.ledger.kernel.proofs import ProofError, check_proof, read_proof
+from gridpact.ledger.supply.bills import parse_seller
 from gridpact.node.verification.block_lookup import has_identities_from_start
 
 if TYPE_CHECKING:
@@ -34,6 +39,10 @@ _FURTHER_PROOFS = (".source-bill.json", ".provenance.json")
 _SOME_LEDGER = (
     "the document follows from SOME ledger with this check code; the office prints the code, so "
     "only a partner's page, --validators or --parent shows that it is your community's ledger"
+)
+_NO_LEDGER = (
+    "the total and the account are NOT confirmed; only a partner's ledger or page shows them, and "
+    "that the bill was complete in that block"
 )
 _MAYBE_REMOVED = (
     "this may be another member's energy; only a partner's ledger or page shows whether the "
@@ -60,6 +69,7 @@ def print_verified_invoice(
     Raises:
         ProofError: the document is invalid.
         UnconfirmedError: the validator's folder cannot confirm it.
+        DocumentStatusError: its ledger does not have the document as a valid one.
     """
     root = _complete_code(code, record_hash(record)) if code else record_hash(record)
     entry = verify_entry(proof, root, anchor)
@@ -80,10 +90,13 @@ def print_verified_invoice(
     proved = read_proof(proof)
     genesis = genesis_from_bytes(proved.genesis) if proved.genesis else None
     needs_recipient = False
+    claim = None
     if validators:
+        if (validators / LEDGER).is_dir():
+            claim = build_document_claim(data, entry.statement.key, files.get(STORED_FORM))
         commit = files.get(COMMIT.format(height=record.height), b"")
         last_day = data.parse_last_day()
-        confirmation = confirm_block(validators, record, proved.state, last_day, commit)
+        confirmation = confirm_block(validators, record, proved.state, last_day, commit, claim)
         needs_recipient = confirmation.needs_recipient
         facts["trusted"], genesis = confirmation.evidence, genesis or confirmation.genesis
         heading, trust = _describe_trust(confirmation, validators, record.height)
@@ -98,6 +111,15 @@ def print_verified_invoice(
         raise UnconfirmedError(recipient.texts[0])
     is_partial = lacks_recipient or recipient.status == "changed"
     is_partial |= validators is not None and not comparison.is_complete
+    if claim and not is_partial:
+        is_proved = recipient.status == "confirmed" and bool(parse_seller(entry.statement.key))
+        values = describe_values(
+            data, claim, confirmation.confirmed, comparison, is_seller_proved=is_proved
+        )
+        facts |= {"confirmed": values.confirmed, "unconfirmed": values.unconfirmed}
+        trust += values.texts
+    if claim:
+        facts["document"] = Status.ISSUED
     texts = [f"proof {'incomplete' if is_partial else 'ok'}: {heading}", *trust, *comparison.texts]
     if validators or has_partners or recipient.status != "unproved":
         texts += recipient.texts
@@ -132,5 +154,5 @@ def _describe_trust(confirmation: Confirmation, home: Path, height: int) -> tupl
         return f"the ledger in {home} has block {height}", [source]
     founders = ", ".join(validator.party for validator in confirmation.genesis.validators)
     signers = f"they are the founders in {home} ({founders}), or successors that these admitted"
-    limit = "only a partner's ledger or page also shows that the bill was complete in that block"
-    return f"a quorum of validators signed the state of block {height}", [signers, source, limit]
+    limits = [] if confirmation.confirmed else [_NO_LEDGER]
+    return f"a quorum of validators signed the state of block {height}", [signers, source, *limits]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -33,6 +34,9 @@ STATEMENT = b'"gridpact-certificates"'
 """Marker at the start of a member's statement of certificates."""
 PAGE = b"%PDF-"
 """Marker at the start of a community's PDF documents, which embed a proof."""
+_PICTURE = re.compile(rb"\xff\xd8\xff|\x89PNG|GIF8|II\*\0|MM\0\*|RIFF....WEBP|....ftyp", re.DOTALL)
+"""The start of a JPEG, PNG, GIF, TIFF, WebP or HEIC file."""
+_REFUSED = "proof REFUSED: "
 _ASK_A_PARTNER = (
     "Check the PDF on the page /check of a partner that runs a validator. Get its address from "
     "that partner, and not from the office."
@@ -64,7 +68,7 @@ def verify(
             help="For an invoice, a credit note or a proof from `ledger prove --decision`: a "
             "folder with a validator's `node.json` and `genesis.json`, from a partner that you "
             "trust. On pbft, a `genesis.json` with seats is enough. If the folder holds the "
-            "validator's ledger, a PDF's block is looked up there.",
+            "validator's ledger, a PDF's block, total, number and account are checked there.",
         ),
     ] = None,
     parent: Annotated[
@@ -87,7 +91,8 @@ def verify(
 ) -> None:
     """Verify a proof without its ledger, and print its contents.
 
-    The exit code is 1 if the proof is invalid, and 2 if the given files cannot confirm it.
+    The exit code is 1 if the proof is invalid, and 2 if the given files cannot confirm it or
+    the document has been cancelled.
 
     Example: `gridpact verify bill.proof --root 5f1c...`,
     `gridpact verify 2026-0017.pdf --validators town`,
@@ -100,6 +105,9 @@ def verify(
     if community and not parent:
         raise InputError([Problem("--community", "is a name on a parent chain; add --parent")])
     data = file_bytes(proof, LARGEST_PROOF_BYTES)
+    if _PICTURE.match(data):
+        text = "is a picture, which has no data to check; give the PDF as the community sent it"
+        raise InputError([Problem(str(proof), text)])
     if validators is None and DECISION in data[: len(DECISION) * 4]:
         text = f"{proof} is a commit proof; verify it with --validators instead of --root"
         raise InputError([Problem("verify", text)])
@@ -123,12 +131,12 @@ def verify(
             entry = verify_entry(data, hash_from(root, "--root"), anchor, is_anchored=is_anchored)
             print_entry(entry, as_json=as_json)
     except ProofError as error:
-        _fail("proof REFUSED: ", str(error), EXIT_FAILED_CHECK, as_json=as_json)
+        _fail(_REFUSED, str(error), EXIT_FAILED_CHECK, as_json=as_json)
 
 
-def _fail(prefix: str, reason: str, exit_code: int, *, as_json: bool) -> None:
+def _fail(prefix: str, reason: str, exit_code: int, *, as_json: bool, **facts: str) -> None:
     if as_json:
-        print_json({"ok": False, "reason": reason})
+        print_json({"ok": False, "reason": reason, **facts})
     else:
         typer.echo(f"{prefix}{reason}", err=True)
     sys.exit(exit_code)
@@ -154,7 +162,9 @@ def _verify_pdf(
         print_verified_contract(contracts[0], code, as_json=as_json)
         return
     from gridpact.apps.cli.proofs.invoice_text import XML, print_verified_invoice
-    from gridpact.community.views.proofs.trust import UnconfirmedError
+    from gridpact.apps.cli.proofs.partner_text import REASONS
+    from gridpact.community.views.proofs.issued import Status
+    from gridpact.community.views.proofs.trust import DocumentStatusError, UnconfirmedError
 
     proof = next((files[name] for name in files if name.endswith(".proof.json")), None)
     if proof is None or not files.get(XML):
@@ -166,6 +176,11 @@ def _verify_pdf(
         print_verified_invoice(
             files, proof, record, code=code, anchor=anchor, validators=validators, as_json=as_json
         )
+    except DocumentStatusError as error:
+        is_forged = error.status is Status.OTHER_TOTAL
+        prefix, exit_code = (_REFUSED, EXIT_FAILED_CHECK) if is_forged else ("", EXIT_BAD_INPUT)
+        reason = f"{path.name} {REASONS[error.status]}"
+        _fail(prefix, reason, exit_code, as_json=as_json, document=error.status)
     except UnconfirmedError as error:
         reason = f"{path.name} cannot be confirmed here: {error}. {_ASK_A_PARTNER}"
         _fail("", reason, EXIT_BAD_INPUT, as_json=as_json)

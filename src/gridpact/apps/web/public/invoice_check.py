@@ -6,7 +6,7 @@ from datetime import date
 from typing import Annotated
 
 from litestar import MediaType, Response, get
-from litestar.exceptions import NotFoundException
+from litestar.exceptions import NotFoundException, ServiceUnavailableException
 from litestar.params import FromQuery, QueryParameter
 
 from gridpact.apps.web.checker import checker_page
@@ -17,17 +17,15 @@ from gridpact.apps.web.framework.rendering import download
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.framework.site import Part
 from gridpact.community.governance.seats import find_own_seat
+from gridpact.community.views.proofs.issued import DocumentClaim, Due, ask_partner
+from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.policy.office import list_office_validators
-from gridpact.node.membership.layout import LEDGER
-from gridpact.node.verification.block_lookup import (
-    BlockClaim,
-    Finding,
-    look_up_block,
-    needs_recipient,
-)
+from gridpact.node.verification.block_lookup import BlockClaim
 
 _Hash = Annotated[str, QueryParameter(pattern=r"^[0-9a-f]{64}\Z")]
+_OptionalHash = Annotated[str, QueryParameter(pattern=r"^([0-9a-f]{64})?\Z")]
+_Text = Annotated[str, QueryParameter(max_length=64)]
 _BillKey = Annotated[str, QueryParameter(pattern=r"^(bill(/[!-.0-~]{1,64}){2})?\Z")]
 _Natural = Annotated[int, QueryParameter(ge=0, le=2**62)]
 
@@ -68,26 +66,46 @@ def download_checker() -> Response[bytes]:
 
 
 @get("/check/block", sync_to_thread=True)
-def look_up(
+def look_up(  # noqa: PLR0913 - one for each query parameter
     request: WebRequest,
+    *,
     ledger: _Hash,
     height: _Natural,
     block_hash: _Hash,
     time_s: _Natural,
     last_day: FromQuery[date] = date.min,
     bill: _BillKey = "",
-    last_line: Annotated[str, QueryParameter(pattern=r"^([0-9a-f]{64})?\Z")] = "",
-) -> dict[str, str | bool]:
-    """Say whether a block is in this partner's ledger, and whether a bill was complete in it."""
+    last_line: _OptionalHash = "",
+    total_nano: FromQuery[int | None] = None,
+    currency: _Text = "",
+    number: _Text = "",
+    cancels: _Text = "",
+    replaces: _Text = "",
+    document_hash: _OptionalHash = "",
+    due: FromQuery[Due] = "other",
+    account: FromQuery[list[str] | None] = None,
+) -> dict[str, object]:
+    """Say whether this partner's ledger has a block and a bill, and what it confirms of a PDF."""
     folder = get_context(request).folder
     if name_partner(folder) is None:
         raise NotFoundException
     block = bytes.fromhex(ledger), height, bytes.fromhex(block_hash), time_s
     claim = BlockClaim(*block, last_day, bill, bytes.fromhex(last_line))
-    finding = look_up_block(folder.path / LEDGER, claim)
-    with folder.read_ledger() as view:
-        is_needed = finding is Finding.CONFIRMED and needs_recipient(view.store, claim)
-    return {"finding": finding.value, "needs_recipient": is_needed}
+    document = None
+    if total_nano is not None:
+        content, accounts = bytes.fromhex(document_hash), tuple(account or ())
+        document = DocumentClaim(
+            total_nano, currency, number, cancels, replaces, content, due, accounts
+        )
+    try:
+        answer = ask_partner(folder.path, claim, document)
+    except InputError as error:  # It names the partner's files, and `doctor` reports it there.
+        raise ServiceUnavailableException from error
+    facts: dict[str, object] = {
+        "finding": answer.finding,
+        "needs_recipient": answer.needs_recipient,
+    }
+    return facts | {"document": answer.status, "confirmed": answer.confirmed} if document else facts
 
 
 INVOICE_CHECK = Part([show_checker, download_checker, look_up])

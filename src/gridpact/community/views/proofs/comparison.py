@@ -39,6 +39,8 @@ class Comparison(NamedTuple):
     is_complete: bool
     """Whether the proof covers all energy and market charges; later corrections are outside it."""
     readings: ProvedReadings = ProvedReadings({})
+    energy_wh: int = 0
+    """The period's energy between members, as the ledger has it."""
 
 
 class _Proved(NamedTuple):
@@ -113,7 +115,7 @@ def compare_with_proof(
     is_complete = not excess.parts and not excess.energy_wh
     if is_complete:
         texts.append("any later correction appears on a later document")
-    return Comparison(texts, is_complete, readings)
+    return Comparison(texts, is_complete, readings, proved.energy_wh)
 
 
 def _require_own_bills(number: str, member: str, keys: Sequence[str]) -> None:

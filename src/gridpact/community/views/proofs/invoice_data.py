@@ -51,6 +51,11 @@ class InvoiceData(NamedTuple):
     readings_notes: list[str]
     parties: dict[str, tuple[str, str]]
     """The name and IBAN of `buyer` and `seller`; the IBAN is empty unless the XML shows it."""
+    due: str
+    reference: str
+    payee_iban: str
+    has_organiser: bool
+    """Whether the payee is not the seller, but the organiser who collects for it."""
 
     @property
     def purpose(self) -> str:
@@ -95,7 +100,7 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
             f"{currency}"
         )
     has_organiser = root.find(".//{*}PayeeTradeParty") is not None  # Then the account is its own.
-    seller_iban = "" if has_organiser else find("PayeePartyCreditorFinancialAccount/IBANID")
+    payee_iban = find("PayeePartyCreditorFinancialAccount/IBANID")
     buyer_iban = find("PayerPartyDebtorFinancialAccount/IBANID")
     return InvoiceData(
         type_code=type_code,
@@ -115,8 +120,12 @@ def read_invoice_data(xml: bytes, ledger_currency: str) -> InvoiceData:
         ],
         parties={
             "buyer": (find("BuyerTradeParty/Name"), buyer_iban),
-            "seller": (find("SellerTradeParty/Name"), seller_iban),
+            "seller": (find("SellerTradeParty/Name"), "" if has_organiser else payee_iban),
         },
+        due=find("DuePayableAmount") or find("GrandTotalAmount"),
+        reference=find("PaymentReference"),
+        payee_iban=payee_iban,
+        has_organiser=has_organiser,
     )
 
 

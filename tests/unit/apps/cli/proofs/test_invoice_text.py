@@ -76,7 +76,7 @@ def test_another_recipient_is_rejected_and_a_missing_proof_confirms_nothing(invo
     for changed, code in (
         (files, 0),
         (renamed, 1),
-        (renamed | {XML: renamed[XML].replace(end, earlier + end)}, 2),
+        (renamed | {XML: renamed[XML].replace(end, earlier + end)}, 1),
         (files | {XML: files[XML].replace(end, account + end)}, 1),
         (files | {RECIPIENT: neighbours.replace(b'"seller"', b'"buyer"')}, 1),
         (files | {RECIPIENT: b"[1"}, 1),
