@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from datetime import date
+from datetime import date, datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.database.cache import cache_query
 from gridpact.community.tariffs.own_windows import format_own_windows, parse_own_windows
+from gridpact.community.tariffs.prices import Comparison
+from gridpact.community.tariffs.time_of_day import STEP_S
 
 if TYPE_CHECKING:
-    from datetime import datetime
+    from datetime import tzinfo
     from pathlib import Path
     from sqlite3 import Connection
 
-    from gridpact.community.tariffs.prices import Comparison
     from gridpact.ledger.rules.time_of_day import Window
 
 
@@ -46,6 +47,15 @@ class SupplierPrices(NamedTuple):
             feed_in=prices.feed_in if feed_in is None else feed_in,
         )
 
+    def get_windows(self, *, is_sale: bool) -> tuple[Window, ...]:
+        """Return the windows of the feed-in price or of the retail price."""
+        return self.feed_in_windows if is_sale else self.retail_windows
+
+    def has_price(self, *, is_sale: bool) -> bool:
+        """Return whether the member has entered a feed-in price or a retail price, for any hour."""
+        price = self.feed_in_micro_per_kwh if is_sale else self.retail_micro_per_kwh
+        return price is not None or bool(self.get_windows(is_sale=is_sale))
+
     def to_json(self) -> dict[str, int | str | None]:
         """Return the prices by field name, with the windows as people write them."""
         return {
@@ -74,10 +84,36 @@ class SupplierHistory(NamedTuple):
         begun = (prices for first_day, prices in reversed(self.entries) if first_day <= day)
         return next(begun, SupplierPrices())
 
+    def compare(self, common: Comparison, start_s: int, end_s: int, zone: tzinfo) -> Comparison:
+        """Return the member's comparison prices of an interval, given the community's.
+
+        If a window begins or ends within the interval, its price counts by its share of the time.
+        """
+        times = [datetime.fromtimestamp(at_s, zone) for at_s in range(start_s, end_s, STEP_S)]
+        own = self.on(times[0].date())
+        steps = [own.apply(common, time) for time in times]
+        return Comparison(*(round(sum(prices) / len(steps)) for prices in zip(*steps, strict=True)))
+
+    @property
+    def is_constant(self) -> bool:
+        """Whether the prices are the same on all days and at all hours."""
+        return not any(
+            day > date.min or prices.retail_windows or prices.feed_in_windows
+            for day, prices in self.entries
+        )
+
+    def insert(self, day: date, prices: SupplierPrices) -> SupplierHistory:
+        """Return the history with other prices from a day until the next entry."""
+        later = (item for item in self.entries if item[0] > day)
+        return self._replace(entries=(*self.replace_from(day, prices).entries, *later))
+
     def replace_from(self, day: date, prices: SupplierPrices) -> SupplierHistory:
         """Return the history with other prices from a day on."""
         earlier = (item for item in self.entries if item[0] < day)
         return self._replace(entries=(*earlier, (day, prices)))
+
+
+NO_HISTORY = SupplierHistory()
 
 
 @cache_query
@@ -98,7 +134,7 @@ def read_supplier_history(folder: Path) -> defaultdict[str, SupplierHistory]:
 
 
 def read_supplier_prices(folder: Path) -> defaultdict[str, SupplierPrices]:
-    """Return the newest prices by member id, for forms. Comparisons need the history."""
+    """Return the newest prices by member id. Comparisons need the history."""
     newest = {member: history.on(date.max) for member, history in _read_all(folder).items()}
     return defaultdict(SupplierPrices, newest)
 

@@ -212,6 +212,8 @@ class ComparedPart:
     """The retail price, the feed-in price and the network fee; only the second is without VAT."""
     is_own: bool
     """Whether these are the member's own prices, which bound in the market."""
+    community_micro_per_kwh: tuple[int, int, int] | UnsetType = UNSET
+    """The community's prices, if the member's replace them only for the comparison."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -342,7 +344,8 @@ class Document:
     blinding: str | UnsetType = UNSET
     """A secret in a seller's invoice on validators, so that its hash confirms no guessed name.
 
-    The hash belongs to the buyer's records, and so outlasts the seller's erasure.
+    The hash belongs to the buyer's records, and so outlasts the seller's erasure. A document with
+    supplier's prices that the ledger does not have gets one too, so that no guess confirms those.
     """
 
     def drop_figures(self) -> Document:

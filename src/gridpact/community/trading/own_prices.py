@@ -119,10 +119,12 @@ def build_records(
 ) -> dict[str, OwnPrices]:
     """Return the records for a day by member id, for the members that have entered prices."""
     histories = read_supplier_history(folder)
+    # Prices with a later first day are signed once the day before it has opened.
+    first_day = max(day, date.fromisoformat(terms.first_day))
     records = {}
     for person in read_people(folder):
         if history := histories.get(person.id):
-            record = build_record(settings, terms, person, history.on(date.max), day)
+            record = build_record(settings, terms, person, history.on(first_day), day)
             records[person.id] = replace(record, serial=history.serial)
     return records
 

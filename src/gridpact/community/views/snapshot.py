@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from gridpact.community.billing.bill_items import get_day
 from gridpact.community.billing.issue_log import DOCUMENTS, read_closed_bills, read_member_bills
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.database.filters import filter_folder
@@ -37,7 +36,7 @@ from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.community.payments.returned_debits import read_returned_debits
 from gridpact.community.readings.amounts import sum_ledger
 from gridpact.community.views.backups.held_documents import find_hidden
-from gridpact.community.views.energy.retained_sales import read_retained_sales
+from gridpact.community.views.energy.reader import read_office_terms
 from gridpact.community.views.energy.totals import OfficeTerms
 from gridpact.community.views.proofs.comparison import Comparison
 from gridpact.community.views.proofs.verification import verify_document
@@ -53,7 +52,6 @@ if TYPE_CHECKING:
     from gridpact.community.member_types import Person
     from gridpact.community.payments.balances import Due
     from gridpact.community.payments.blocked_debits import ReturnedDebit
-    from gridpact.core.model import BillLine
 
 Marks = tuple[tuple[int, int, int] | None, ...]
 
@@ -82,14 +80,7 @@ class Snapshot:
     @cached_property
     def terms(self) -> OfficeTerms:
         """The records, besides the ledger, from which members' totals are computed."""
-        vat = {person.id: person.member.vat_timeline for person in self.members}
-        lines: dict[str, list[BillLine]] = {}
-        for record in read_retained_sales(self.office.folder):
-            if record.vat:
-                vat.setdefault(record.seller, record.vat)
-            for line in record.lines:
-                lines.setdefault(str(get_day(line)), []).append(line)
-        return OfficeTerms(self.office.settings, vat, lines)
+        return read_office_terms(self.office, self.people.values())
 
     @cached_property
     def money(self) -> MoneyView:

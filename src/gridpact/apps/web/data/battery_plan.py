@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
+from gridpact.community.database.supplier_prices import SupplierHistory, read_supplier_history
 from gridpact.community.members.battery_plans import find_planned_battery, shares_at_common_prices
 from gridpact.community.members.battery_reports import find_current_report, list_battery_reports
 from gridpact.community.members.terms import ledger_point_id
@@ -45,8 +46,9 @@ def find_battery_plan(folder: MarketFolder, member: str, now: datetime) -> ModeP
     report = find_current_report(folder.path, member, now_s)
     if not (battery and report and folder.community) or folder.history.is_far_behind():
         return None
+    supplier = read_supplier_history(folder.path)[member]
     return folder.history.remember(
-        ("battery plan", member, battery, now_s // length_s, report.at_s // length_s),
+        ("battery plan", member, battery, supplier, now_s // length_s, report.at_s // length_s),
         partial(
             _plan_sharing,
             folder.history,
@@ -55,6 +57,7 @@ def find_battery_plan(folder: MarketFolder, member: str, now: datetime) -> ModeP
             now,
             battery=battery,
             report=report,
+            supplier=supplier,
         ),
     )
 
@@ -67,6 +70,7 @@ def _plan_sharing(
     *,
     battery: HomeBattery,
     report: BatteryReport,
+    supplier: SupplierHistory,
 ) -> ModePlan | None:
     reports = list_battery_reports(snapshot.office.folder, member)
     visible = read_visible_days(history, member, now.date(), DAYS_MAX)
@@ -79,7 +83,13 @@ def _plan_sharing(
     first_s = int(find_slot_start(now, length_s).timestamp())
     starts = range(first_s, first_s + HORIZON_S, length_s)
     times = [datetime.fromtimestamp(start_s, now.tzinfo) for start_s in starts]
-    priced = [slot for time in times if (slot := _price_slot(snapshot, member, battery, time))]
+    office = snapshot.office
+    prices = ExpectedPrices(
+        office.view, office.billed_settings, member, shows_everything=False, supplier=supplier
+    )
+    priced = [
+        slot for time in times if (slot := _price_slot(snapshot, prices, battery, time, length_s))
+    ]
     if len(priced) < len(times):
         return None
     terms, purchase_margins, sale_margins = zip(*priced, strict=True)
@@ -97,15 +107,13 @@ def _plan_sharing(
 
 
 def _price_slot(
-    snapshot: Snapshot, member: str, battery: HomeBattery, time: datetime
+    snapshot: Snapshot, prices: ExpectedPrices, battery: HomeBattery, time: datetime, length_s: int
 ) -> tuple[SlotTerms, int, int] | None:
     """Return a slot's terms with its purchase and sale margin; None if a price is unknown."""
     office = snapshot.office
-    settings = office.billed_settings
-    prices = ExpectedPrices(office.view, settings, member, shows_everything=False)
-    if (tariff := prices.predict(time, None)) is None:
+    if (tariff := prices.predict(time, None, length_s)) is None:
         return None
-    holdings = snapshot.people[member].member.holdings
+    holdings = snapshot.people[prices.member].member.holdings
     points = [point for point in holdings if point.first_day <= time.date() <= point.last_day]
     plants = [ledger_point_id(office, point.point) for point in points if point.gives]
     may_buy = battery.allow_grid_charging and any(point.takes for point in points)
@@ -114,5 +122,5 @@ def _price_slot(
         import_max_wh=QUANTITY_MAX if may_buy else 0,
         export_max_wh=QUANTITY_MAX if plants else 0,
     )
-    sale_price = prices.get_sale_price(settings, time, plants)
+    sale_price = prices.get_sale_price(office.billed_settings, time, plants)
     return terms, tariff.retail - tariff.local, sale_price - tariff.feed_in

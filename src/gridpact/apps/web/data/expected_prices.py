@@ -14,8 +14,9 @@ from gridpact.apps.web.data.market_prices import (
     compute_middle,
     get_cleared_price,
 )
+from gridpact.community.database.supplier_prices import NO_HISTORY, SupplierHistory
 from gridpact.community.members.contract_parties import list_contracts
-from gridpact.community.tariffs.prices import GRID_KEYS, get_grid_price, get_price
+from gridpact.community.tariffs.prices import GRID_KEYS, Comparison, get_grid_price, get_price
 from gridpact.community.tariffs.time_of_day import STEP_S
 from gridpact.community.views.contracts.savings import add_vat, get_vat_permille
 from gridpact.core.errors import InputError
@@ -75,13 +76,26 @@ class ExpectedPrices:
     member: str
     shows_everything: bool
     shift: PriceShift = NO_SHIFT
+    supplier: SupplierHistory = NO_HISTORY
+    """The prices that the member has entered at the office."""
 
-    def predict(self, time: datetime, usual_price: float | None) -> HourTariff | None:
+    def compare(
+        self, settings: Settings, time: datetime, length_s: int = SECONDS_PER_HOUR
+    ) -> Comparison:
+        """Return the member's prices without the community, on a day that is not traded."""
+        start_s = int(time.timestamp())
+        common = settings.get_comparison(time.date())
+        return self.supplier.compare(common, start_s, start_s + length_s, settings.zone)
+
+    def predict(
+        self, time: datetime, usual_price: float | None, interval_s: int = SECONDS_PER_HOUR
+    ) -> HourTariff | None:
         """Return the prices of an hour from neighbours, and from and to the grid.
 
         Args:
             time: start of the hour in the members' time zone.
             usual_price: the net price that was paid at this time on recent days.
+            interval_s: a sharing community's interval, over which the supplier's prices count.
 
         Returns:
             None if the tariff or the tax rate is unknown.
@@ -93,8 +107,9 @@ class ExpectedPrices:
             except InputError:
                 return None
             if settings.has_own_prices(day):
-                comparison = settings.get_comparison(day)  # it includes VAT already
+                comparison = self.compare(settings, time, interval_s)  # it includes VAT already
                 local = self._get_agreed_price(settings, time) * with_vat + comparison.network_fee
+                # A price at which the community bills grid energy is the one that the member pays.
                 retail, feed_in = (_get_grid_price(settings, time, key) for key in GRID_KEYS)
                 return HourTariff(
                     round(local),
@@ -103,11 +118,13 @@ class ExpectedPrices:
                 )
         start_s, length_s = int(time.timestamp()), self.view.genesis.markets[0].slot_length_s
         starts = range(start_s - start_s % length_s, start_s + SECONDS_PER_HOUR, length_s)
-        slots = [prices for at_s in starts if (prices := self._predict_slot(at_s, usual_price))]
+        slots = [
+            prices for at_s in starts if (prices := self._predict_slot(at_s, usual_price, with_vat))
+        ]
         if not slots:
             return None
         local, retail, feed_in = (fmean(prices) for prices in zip(*slots, strict=True))
-        return HourTariff(round(local * with_vat), round(retail * with_vat), round(feed_in))
+        return HourTariff(round(local), round(retail), round(feed_in))
 
     def continue_price(self, start_s: int, usual_price: float) -> float:
         """Return a usual net price at the level of the latest ones, within a market's band."""
@@ -152,9 +169,9 @@ class ExpectedPrices:
         return fmean(get_price(table.shared, day) for table in _list_tables(settings, time))
 
     def _predict_slot(
-        self, start_s: int, usual_price: float | None
+        self, start_s: int, usual_price: float | None, with_vat: float
     ) -> tuple[float, int, int] | None:
-        """Return a market slot's net prices in the order of `HourTariff`."""
+        """Return a market slot's prices as in `HourTariff`, given the factor that adds VAT."""
         market = self.view.genesis.markets[0].market
         slot = self.view.get(slot_key(market, start_s), SlotState)
         tariff = slot.tariff if slot else self._find_tariff(market, start_s)
@@ -169,7 +186,11 @@ class ExpectedPrices:
         own = get_own_tariff(self.view, market, self.member, start_s, tariff)
         # A member whose supplier is cheaper stays out, and so pays its supplier's price.
         local = min(price + tariff.network_fee_micro_per_kwh, own.retail_micro_per_kwh)
-        return local, own.retail_micro_per_kwh, own.feed_in_micro_per_kwh
+        grid = Comparison(round(own.retail_micro_per_kwh * with_vat), own.feed_in_micro_per_kwh, 0)
+        if own is tariff and self.settings is not None:  # The ledger has no prices of the member.
+            end_s = start_s + self.view.genesis.markets[0].slot_length_s
+            grid = self.supplier.compare(grid, start_s, end_s, self.settings.zone)
+        return local * with_vat, grid.retail, grid.feed_in
 
     def _find_tariff(self, market: str, start_s: int) -> SlotTariff | None:
         """Return the tariff of a slot that is not open: published, standing or yesterday's."""

@@ -23,6 +23,7 @@ from gridpact.apps.web.data.market_prices import (
     list_cleared_prices,
     measure_shift,
 )
+from gridpact.community.database.supplier_prices import NO_HISTORY, read_supplier_history
 from gridpact.community.views.energy.types import Slot
 from gridpact.community.views.energy_history.visible_days import AGE_DAYS_MAX
 from gridpact.core.units import SECONDS_PER_HOUR
@@ -143,7 +144,8 @@ def _compute(
         # Today's prices count through the shift, and must not count a second time as usual ones.
         usual = _UsualPrices(view, now, counts_today=not latest)
         shift = measure_shift(view, latest, partial(usual.predict, sources, _get_price))
-        prices = ExpectedPrices(view, settings, member, is_complete, shift)
+        supplier = read_supplier_history(folder.path)[member] if settings else NO_HISTORY
+        prices = ExpectedPrices(view, settings, member, is_complete, shift, supplier)
         sellers = [own] if is_producer else sources
         for start_s in starts:
             time = datetime.fromtimestamp(start_s, zone)
@@ -152,7 +154,7 @@ def _compute(
             usual_price = usual.predict(sources, _get_price, start_s)
             has_supply = contract_prices is None or time.date() in contract_prices
             if settings is not None and contract_prices is not None:
-                comparison = settings.get_comparison(time.date())
+                comparison = prices.compare(settings, time)
                 share = share if has_supply else 0.0
                 gross = contract_prices.get(time.date(), 0)
                 expected = HourTariff(

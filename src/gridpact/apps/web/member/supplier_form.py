@@ -2,24 +2,23 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING, Any
 
 from gridpact.apps.web.framework.actions import perform
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
-from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.actions.members.supplier_prices import SetSupplierPrices, find_first_day
+from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
 from gridpact.community.tariffs.own_windows import format_own_windows, parse_own_windows
 from gridpact.community.tariffs.prices import cents_text
-from gridpact.community.trading.own_prices import find_binding_day
+from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
 from gridpact.community.views.contracts.savings import add_vat
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from datetime import date
-
     from litestar import Response
 
     from gridpact.community.member_types import Person
@@ -29,7 +28,9 @@ _FIELDS = ("retail", "feed_in")
 
 def build_supplier_form(context: RequestContext, person: Person) -> Form:
     """Return the form with a member's newest prices; windows have fields of their own."""
-    stored = read_supplier_prices(context.community.read().office.folder)[person.id]
+    office = context.community.read().office
+    entries = read_supplier_history(office.folder)[person.id].entries
+    first_day, stored = entries[-1] if entries else (date.min, SupplierPrices())
     form = Form()
     for name, price, windows in (
         ("retail", stored.retail_micro_per_kwh, stored.retail_windows),
@@ -38,7 +39,11 @@ def build_supplier_form(context: RequestContext, person: Person) -> Form:
         form.values[name] = "" if price is None else cents_text(price)
         form.values[f"{name}_windows"] = format_own_windows(windows)
     symbol = context.translator.decimal_symbol
-    return Form({name: text.replace(".", symbol) for name, text in form.values.items()})
+    values = {name: text.replace(".", symbol) for name, text in form.values.items()}
+    # With its day, saving the newest prices again leaves the earlier ones as they are.
+    if first_day > find_first_day(office, person, date.min, context.today):
+        values["first_day"] = first_day.isoformat()
+    return Form(values)
 
 
 def list_common_prices(context: RequestContext, day: date) -> dict[str, list[int]]:
@@ -58,10 +63,12 @@ def list_common_prices(context: RequestContext, day: date) -> dict[str, list[int
 def save_supplier_form(request: WebRequest, person: Person, form: Form) -> Message | None:
     """Store the submitted prices and return the confirmation; None if the form has errors."""
     retail, feed_in = (_read_price_text(form, name) for name in _FIELDS)
+    first_day = form.read_date("first_day")
     if not form.is_valid:
         return None
     try:
-        return perform(request, SetSupplierPrices.from_texts(person.id, retail, feed_in)).summary
+        action = SetSupplierPrices.from_texts(person.id, retail, feed_in, first_day)
+        return perform(request, action).summary
     except InputError as error:
         form.add_problems(error, {name: name for name in _FIELDS})
     if form.problems and get_context(request).member:  # They may name files on the server.
@@ -76,9 +83,10 @@ def _read_price_text(form: Form, name: str) -> str:
     windows = form.read_text(f"{name}_windows", max_length=1000)
     try:
         parse_own_windows(windows, name)
-    except ValueError:
+    except ValueError as error:
         text = Message("Write each span of hours once, in quarter hours and with its price.")
-        form.reject(f"{name}_windows", text)
+        advice = error.args[0]
+        form.reject(f"{name}_windows", advice if isinstance(advice, Message) else text)
     return "; ".join(filter(None, (form.read_text(name), windows)))
 
 
@@ -89,6 +97,8 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
         form = build_supplier_form(context, person)
     elif confirmation := save_supplier_form(request, person, form):
         return redirect(request, back, confirmation)
+    office = context.community.read().office
+    entries = read_supplier_history(office.folder)[person.id].entries
     return render(
         request,
         "member/supplier.html",
@@ -97,6 +107,11 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
         person=person,
         action=request.url.path,
         back=back,
-        binding_day=find_binding_day(context.community.read().office, person),
+        binding_day=find_binding_day(office, person),
+        keeps_past=find_first_day(office, person, None, context.today) > date.min,
+        entries=[
+            (day if day > date.min else None, format_supplier_prices(prices))
+            for day, prices in reversed(entries)
+        ],
         common=list_common_prices(context, context.today),
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import date
+from datetime import date, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
@@ -15,7 +15,7 @@ from gridpact.community.database.supplier_prices import (
     read_supplier_history,
     save_supplier_history,
 )
-from gridpact.community.findings import Level, list_findings
+from gridpact.community.findings import Finding, Level, list_findings
 from gridpact.community.member_types import Person
 from gridpact.community.members.directory import person_named, read_people
 from gridpact.community.tariffs.own_windows import merge_windows, parse_own_windows
@@ -37,7 +37,7 @@ from gridpact.ledger.rules.own_prices import do_prices_bind
 from gridpact.ledger.rules.time_of_day import WINDOWS_MAX
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from gridpact.community.office import Office
     from gridpact.ledger.rules.time_of_day import Window
@@ -59,15 +59,22 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
     retail_windows: str = ""
     """Hours with another price in cents per kWh, such as `22:00-06:00 19; 17:00-21:00 sat 42`."""
     feed_in_windows: str = ""
+    first_day: date | None = None
+    """The prices hold from this day until those with a later first day. None means all days.
+
+    Prices that apply to trades never change a day that has opened.
+    """
     name = "supplier-prices"
-    title = Message("Own supplier's prices")
+    title = Message("Supplier's prices")
 
     @classmethod
-    def from_texts(cls, member: str, retail: str, feed_in: str) -> SetSupplierPrices:
+    def from_texts(
+        cls, member: str, retail: str, feed_in: str, first_day: date | None = None
+    ) -> SetSupplierPrices:
         """Read prices in cents per kWh, such as `28.5; 22:00-06:00 19`, or raise InputError."""
         retail_micro, retail_windows = _split_text(retail, "retail")
         feed_in_micro, feed_in_windows = _split_text(feed_in, "feed_in")
-        return cls(member, retail_micro, feed_in_micro, retail_windows, feed_in_windows)
+        return cls(member, retail_micro, feed_in_micro, retail_windows, feed_in_windows, first_day)
 
     def plan(self, office: Office, today: date) -> Plan[tuple[Person, SupplierPrices]]:
         """Find the member, and reject a price that has the wrong unit or lacks the grid's part."""
@@ -80,8 +87,16 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         )
         _require_plausible(office, prices, today)
         _require_usable_windows(office, person, prices)
+        history = read_supplier_history(office.folder)[person.id]
+        findings = []
+        if find_first_day(office, person, self.first_day, today) == date.min and _is_dated(history):
+            text = Message(
+                "These prices have no first day, so they replace the stored prices of all days. "
+                "Give a first day to keep the earlier ones."
+            )
+            findings.append(Finding("supplier_prices_replaced", Level.CONFIRM, text))
         # Released callers give no passphrase, and the agents can sign the record later.
-        return Plan((person, prices), member=person.id, needs_key=False)
+        return Plan((person, prices), findings, member=person.id, needs_key=False)
 
     def apply(
         self, session: Session, preview: tuple[Person, SupplierPrices]
@@ -92,15 +107,11 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         if find_binding_day(office, person):
             office.read()  # A day may have opened while somebody typed the passphrase.
         # The database comes first, because after a crash the agents sign what it has.
-        _store_prices(office, person, prices, session.today)
+        first_day = find_first_day(office, person, self.first_day, session.today)
+        history = self._store_prices(office, person, prices, first_day)
+        later = [day for day, _ in history.entries if day > first_day]
         if find_binding_terms(office.view) is None:
-            text = Message("The comparison prices are saved.")
-            if prices.retail_windows or prices.feed_in_windows:  # Only bills divide energy by them.
-                text = Message(
-                    "The comparison prices are saved, but savings ignore the hours with other "
-                    "prices."
-                )
-            return ActionOutcome(None, text)
+            return ActionOutcome(None, _describe_comparison(first_day, later))
         if not person.sealed_key:
             text = Message(
                 "The prices change only comparisons, because the member holds its own key and "
@@ -115,8 +126,53 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
             sign_records(office, session.key)
         except InputError as error:  # The key is locked, or the node is down.
             return _describe_unsigned(error.problems)
-        day = find_binding_day(office, person) or day  # A day may have opened meanwhile.
+        # A day may have opened meanwhile.
+        day = max(find_binding_day(office, person) or day, first_day)
+        if later and later[0] > day:
+            last = later[0] - timedelta(days=1)
+            text = Message("The prices hold for trades from {day} to {last}.", day=day, last=last)
+            return ActionOutcome(day, text)
         return ActionOutcome(day, Message("The prices hold for all trades from {day} on.", day=day))
+
+    def _store_prices(
+        self, office: Office, person: Person, prices: SupplierPrices, first_day: date
+    ) -> SupplierHistory:
+        history = read_supplier_history(office.folder)[person.id]
+        serial = 1 + max(history.serial, read_record(office.view, person.id).serial)
+        if self.first_day:
+            history = history.insert(first_day, prices)
+        elif first_day == date.min and prices == SupplierPrices():
+            history = SupplierHistory()
+        else:
+            history = history.replace_from(first_day, prices)
+        with write_database(office.folder) as db:
+            save_supplier_history(db, person.id, history._replace(serial=serial))
+        return history
+
+
+def find_first_day(office: Office, person: Person, wanted: date | None, today: date) -> date:
+    """Return the day from which prices that are entered now hold; `date.min` means all days."""
+    if any(map(do_prices_bind, office.terms.terms)):
+        next_day = find_next_day(office.view) or today
+        if person.sealed_key:
+            return max(wanted or date.min, next_day)
+        # The member may have traded with its stored prices before it took over its key.
+        if _is_dated(read_supplier_history(office.folder)[person.id]):
+            return wanted or next_day
+    return wanted or date.min
+
+
+def _is_dated(history: SupplierHistory) -> bool:
+    return any(day > date.min for day, _ in history.entries)
+
+
+def _describe_comparison(first_day: date, later: Sequence[date]) -> Message:
+    if first_day == date.min:
+        return Message("The comparison prices are saved.")
+    if not later:
+        return Message("The comparison prices hold from {day} on.", day=first_day)
+    last = later[0] - timedelta(days=1)
+    return Message("The comparison prices hold from {day} to {last}.", day=first_day, last=last)
 
 
 def _describe_unsigned(problems: Iterable[Problem]) -> ActionOutcome[date | None]:
@@ -143,7 +199,9 @@ def _split_text(text: str, key: str) -> tuple[int | None, str]:
 def _parse_windows(text: str, key: str) -> tuple[Window, ...]:
     try:
         return parse_own_windows(text, key)
-    except ValueError:
+    except ValueError as error:
+        if isinstance(advice := error.args[0], Message):  # Its other texts are on a market's terms.
+            raise InputError([Problem(key, advice)]) from None
         message = Message(
             "{value} cannot be read. Give each span of hours once with its price, as in "
             "“{example}”.",
@@ -200,16 +258,3 @@ def _require_usable_windows(office: Office, person: Person, prices: SupplierPric
                 check_fit(record.time_of_day, office.market.slot_length_s)
             except ValueError as error:
                 raise InputError([Problem(key, error.args[0])]) from None
-
-
-def _store_prices(office: Office, person: Person, prices: SupplierPrices, today: date) -> None:
-    """Store prices from the next day to open, or for all days if the member's never bind."""
-    history = read_supplier_history(office.folder)[person.id]
-    serial = 1 + max(history.serial, read_record(office.view, person.id).serial)
-    can_bind = bool(person.sealed_key) and any(map(do_prices_bind, office.terms.terms))
-    if can_bind or any(day > date.min for day, _ in history.entries):
-        history = history.replace_from(find_next_day(office.view) or today, prices)
-    else:
-        history = SupplierHistory(() if prices == SupplierPrices() else ((date.min, prices),))
-    with write_database(office.folder) as db:
-        save_supplier_history(db, person.id, history._replace(serial=serial))

@@ -43,11 +43,13 @@ def describe_money(summary: MoneySummary, currency: str) -> list[Table | Message
                 "is no saving after fees."
             ),
         ]
+    energy = Message("Loss on energy") if saving.energy_cents < 0 else Message("Saved on energy")
     rows = [
-        [Message("Saved on energy"), Cents(saving.energy_cents)],
+        [energy, Cents(saving.energy_cents)],
         [Message("Fees and other items"), Cents(-saving.fees_cents)],
     ]
-    total = (Message("Saved after fees"), Cents(saving.cents))
+    result = Message("Loss after fees") if saving.cents < 0 else Message("Saved after fees")
+    total = (result, Cents(saving.cents))
     return [
         payments,
         Table(Message("Your saving"), header, rows, total),

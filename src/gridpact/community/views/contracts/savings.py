@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec.structs import replace
 
 from gridpact.community.contracts.records import list_day_deliveries
-from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.contract_parties import list_contracts
@@ -100,7 +100,8 @@ def estimate_saving(
     if len(days := _read_days(office, owners, today)) < DAYS_MIN:
         return None
     before_wh, after_wh = (_allocate(deliveries, days) for deliveries in (without, with_offer))
-    own_prices = read_supplier_prices(office.folder)[member]
+    # Windows are left out, since by varying them a buyer could read the seller's single intervals.
+    own_prices = read_supplier_history(office.folder)[member].on(start)
     comparison = own_prices.apply(office.settings.get_comparison(start)).get_price(delivered=False)
     saved_nano = 0
     for contract, _, _ in with_offer:

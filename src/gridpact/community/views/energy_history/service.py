@@ -2,24 +2,19 @@
 
 from __future__ import annotations
 
-import sqlite3
 from collections import defaultdict
 from collections.abc import Callable, Hashable
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from datetime import date
 from functools import partial
 from pathlib import Path
-from threading import RLock
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from gridpact.community.ledger.cache import read_stamp
 from gridpact.community.views.energy import cache
-from gridpact.community.views.energy.builder import Builder, NotCachedError
-from gridpact.community.views.energy.changes import ForeignCacheError, follow_ledger, follow_office
-from gridpact.community.views.energy.totals import OfficeTerms
+from gridpact.community.views.energy.builder import Builder
+from gridpact.community.views.energy.reader import CacheReader
 from gridpact.community.views.energy.types import MeteredEnergy, Slot, Totals, add_totals
 from gridpact.ledger.rules.terms import is_real_market
-from gridpact.node.storage.store import CACHE, delete_cache
 from gridpact.operations.view import StoreView
 
 if TYPE_CHECKING:
@@ -27,14 +22,12 @@ if TYPE_CHECKING:
 
 RECENT_DAYS = 21
 """Number of latest days whose slots are computed before a page asks for them."""
-RESULTS_MAX = 200
-"""Number of query results in memory. All members' pages ask for the same public sums."""
 WAITING_MEMBER_DAYS_MAX = 5000
 """Members times days that an optional part of a page may compute; this takes about two seconds."""
 _Result = TypeVar("_Result")
 
 
-class History:
+class History(CacheReader):
     """Energy and money of a ledger's members, by day and by slot.
 
     Ranges include both ends, and omit days and members without settled energy. Every method
@@ -50,21 +43,9 @@ class History:
         *,
         is_demo: bool,
     ) -> None:
-        self._ledger, self._read_ledger, self._community = ledger, read_ledger, community
+        super().__init__(ledger, read_ledger, lambda: community.read().terms if community else None)
+        self._community = community
         self._is_demo = is_demo
-        self._lock = RLock()
-        self._db: sqlite3.Connection | None = None
-        self._followed_office: OfficeTerms | None = None
-        self._followed_stamp: object = None
-        self._results: dict[Hashable, object] = {}
-
-    def list_days(self, member: str, first: date, last: date) -> dict[date, Totals]:
-        """Return a member's totals of each day, in chronological order."""
-
-        def select(builder: Builder) -> dict[date, Totals]:
-            return cache.select_days(builder.db, member, first, last)
-
-        return dict(self._query(first, last, select, (member, first, last)))
 
     def sum_member(self, member: str, first: date, last: date) -> Totals:
         """Return a member's totals over a range of days."""
@@ -99,18 +80,6 @@ class History:
     def read_slots(self, member: str, day: date) -> list[Slot]:
         """Return a member's settled slots of a day, in chronological order."""
         return self.read_days(member, [day])[day]
-
-    def read_days(
-        self, member: str, days: list[date], *, hourly: bool = False
-    ) -> dict[date, list[Slot]]:
-        """Return a member's settled slots of several days, or their sums by hour."""
-
-        def read(builder: Builder, day: date) -> list[Slot]:
-            builder.complete_day(day)
-            return cache.select_slots(builder.db, member, day, hourly=hourly)
-
-        key = member, tuple(days), hourly
-        return dict(self._run(lambda builder: {day: read(builder, day) for day in days}, key))
 
     def complete_days(self, days: list[date], count: int) -> int:
         """Compute the slots of at most `count` of these days; return how many are still missing."""
@@ -209,77 +178,3 @@ class History:
             return False
 
         return self._run(step)
-
-    def _query(
-        self, first: date, last: date, select: Callable[[Builder], _Result], key: Hashable = None
-    ) -> _Result:
-        def work(builder: Builder) -> _Result:
-            for day in builder.list_stale_days(first, last):
-                builder.build_totals(day)
-            return select(builder)
-
-        return self._run(work, key)
-
-    def _run(self, work: Callable[[Builder], _Result], key: Hashable = None) -> _Result:
-        """Run work on a current cache, which is replaced if it is outdated or unusable.
-
-        Args:
-            key: identifies the work, if its result may be kept in memory until the cache changes.
-        """
-        office = self._community.read().terms if self._community else None
-        with self._lock:
-            try:
-                with suppress(NotCachedError):
-                    return self._read_cache(work, office, key)
-                return self._transact(work, office, self._ledger / CACHE)
-            except (ForeignCacheError, sqlite3.Error, OSError):
-                self.close()
-            try:
-                delete_cache(self._ledger)
-                return self._transact(work, office, self._ledger / CACHE)
-            except (ForeignCacheError, sqlite3.Error, OSError):  # the disk is read-only or full
-                self.close()
-            return self._transact(work, office, None)
-
-    def _read_cache(
-        self, work: Callable[[Builder], _Result], office: OfficeTerms | None, key: Hashable
-    ) -> _Result:
-        """Run work without opening the ledger, if nothing has changed since the last time."""
-        stamp = read_stamp(self._ledger)
-        is_current = stamp == self._followed_stamp and office is self._followed_office
-        if self._db is None or stamp is None or not is_current:
-            raise NotCachedError
-        if key in self._results:
-            return cast("_Result", self._results[key])
-        self._db.execute("BEGIN")
-        with self._db:
-            result = work(Builder(self._db, None, office))
-        if len(self._results) >= RESULTS_MAX:
-            self._results = {}
-        if key is not None:
-            self._results[key] = result
-        return result
-
-    def _transact(
-        self, work: Callable[[Builder], _Result], office: OfficeTerms | None, folder: Path | None
-    ) -> _Result:
-        if self._db is None:
-            with self._read_ledger():  # the cache's folder must not precede a simulation's ledger
-                self._db, self._followed_office = cache.connect(folder), None
-        stamp, self._results = read_stamp(self._ledger), {}
-        # Locking the cache first keeps another server from moving it beyond this snapshot.
-        self._db.execute("BEGIN IMMEDIATE")
-        with self._db, self._read_ledger() as view:
-            follow_ledger(self._db, view)
-            if office is not self._followed_office:
-                follow_office(self._db, office)
-            result = work(Builder(self._db, view, office))
-        self._followed_office, self._followed_stamp = office, stamp
-        return result
-
-    def close(self) -> None:
-        """Close the cache; the next call opens it again."""
-        with self._lock:
-            if self._db is not None:
-                self._db.close()
-                self._db = None

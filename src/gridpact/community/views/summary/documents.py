@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, NamedTuple
@@ -13,14 +14,15 @@ from gridpact.community.tariffs.prices import Comparison, get_grid_price
 from gridpact.community.views.summary.types import Saving
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT, PERMILLE
+from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from datetime import date
 
-    from gridpact.community.database.supplier_prices import SupplierHistory
     from gridpact.community.invoicing.types import ComparedPart, Document, Line
     from gridpact.community.tariffs.prices import Prices
+    from gridpact.community.views.summary.member_prices import MemberPrices
 
 _PRICE_STEP_MICRO = 1000
 """The precision of a price that is derived from a rounded total: a tenth of a cent."""
@@ -40,6 +42,8 @@ class Supply(NamedTuple):
     """Whether other supplies of the same days may have other prices."""
     is_own: bool = False
     """Whether the prices are the member's binding ones, which nothing replaces."""
+    is_mean: bool = False
+    """Whether the price is a day's mean of prices by time of day."""
 
     @property
     def elsewhere_nano(self) -> Fraction | int:
@@ -50,9 +54,8 @@ class Supply(NamedTuple):
 class Comparer(NamedTuple):
     """Compares a member's documents with the prices of its supplier."""
 
-    list_prices: Callable[[date, date], Sequence[tuple[date, date, Comparison]]]
-    """Divides a range into runs of days with the same comparison prices of the community."""
-    history: SupplierHistory
+    member: str
+    member_prices: MemberPrices
     get_sales_rate: Callable[[date], int]
     """Returns the VAT on the member's sales of a day, in permille."""
     prices: Prices
@@ -68,17 +71,24 @@ class Comparer(NamedTuple):
             if (line.is_energy and not parts) or (line.adjustment and line.is_supply)
             for supply in self._split(document, line, is_sale=is_sale)
         )
-        changed = [self._apply_own_prices(supply) for supply in supplies]
-        supplies = [own or supply for own, supply in zip(changed, supplies, strict=True)]
+        is_changed = any(map(self._has_entered_price, supplies))
+        if is_changed:
+            supplies = list(self._apply_entered_prices(document, supplies))
         # An invoice between members states only its buyer's comparison.
-        is_stated = not any(changed) and is_sale == (document.kind == "self_billed")
+        is_stated = not is_changed and is_sale == (document.kind == "self_billed")
+        # The member may have withdrawn the prices that the document has used.
+        is_stated &= all(part.community_micro_per_kwh is UNSET for part in parts)
         elsewhere_cents = _sum_elsewhere_cents(supplies)
         if is_stated and document.elsewhere_cents not in (None, elsewhere_cents):
             supplies = _fit_prices(supplies, (document.elsewhere_cents or 0) - elsewhere_cents)
             elsewhere_cents = document.elsewhere_cents or 0
         counted = document if len(lines) == len(document.lines) else replace(document, lines=lines)
         sign, energy_cents = -1 if is_sale else 1, document.energy_cents
-        used = [supply.prices for supply in supplies if supply.energy_wh]
+        used = [
+            round_mean(supply.prices) if supply.is_mean else supply.prices
+            for supply in supplies
+            if supply.energy_wh
+        ]
         if (fee := document.network_fee_micro_per_kwh) is UNSET:
             own = (supply for supply in supplies if supply.first_day >= document.first_day)
             fee = average_network_fee([(round(supply.energy_wh), supply.prices) for supply in own])
@@ -98,16 +108,68 @@ class Comparer(NamedTuple):
             bought_wh,
             cost_nano,
             round_cents(bought_wh * fee + corrected_fee_nano),
+            has_mean_prices=any(supply.is_mean for supply in supplies),
         )
         return saving, supplies
 
-    def _apply_own_prices(self, supply: Supply) -> Supply | None:
-        """Return a supply at a price that the member entered only for comparisons, or None."""
-        own = self.history.on(supply.first_day)
-        price = own.feed_in_micro_per_kwh if supply.is_sale else own.retail_micro_per_kwh
-        if price is None or supply.is_own:
-            return None
-        return supply._replace(prices=own.apply(supply.prices))
+    def _has_entered_price(self, supply: Supply) -> bool:
+        """Return whether a day of a supply has a price that the member entered for comparisons."""
+        if supply.is_own or not self.member_prices.histories[self.member].entries:
+            return False
+        return any(
+            self.member_prices.has_entered(self.member, day, is_sale=supply.is_sale)
+            for day in days_between(supply.first_day, supply.last_day)
+        )
+
+    def _apply_entered_prices(self, document: Document, supplies: list[Supply]) -> Iterator[Supply]:
+        """Yield the supplies at the member's prices, divided into days if those vary."""
+        is_constant = self.member_prices.histories[self.member].is_constant
+        # The rows of a period overlap, and only their sum is known for each day.
+        groups: dict[object, list[Supply]] = defaultdict(list)
+        for supply in supplies:
+            if supply.is_own or not supply.energy_wh:
+                yield supply
+            elif supply.first_day < document.first_day:
+                groups[supply.first_day, supply.last_day].append(supply)
+            else:
+                groups[supply.rate_permille].append(supply)
+        for group in groups.values():
+            if is_constant or all(supply.first_day == supply.last_day for supply in group):
+                yield from (self._reprice(s) if self._has_entered_price(s) else s for s in group)
+                continue
+            for day, share in self._weigh_days(document, group).items():
+                for supply in group:
+                    part = supply._replace(
+                        first_day=day,
+                        last_day=day,
+                        energy_wh=share * supply.energy_wh,
+                        net_cents=share * supply.net_cents,
+                        is_by_slot=True,
+                    )
+                    yield self._reprice(part)
+
+    def _reprice(self, supply: Supply) -> Supply:
+        member, day, is_sale = self.member, supply.first_day, supply.is_sale
+        return supply._replace(
+            prices=self.member_prices.apply(member, day, supply.prices, is_sale=is_sale),
+            is_mean=self.member_prices.has_windows(member, day, is_sale=is_sale),
+        )
+
+    def _weigh_days(self, document: Document, group: list[Supply]) -> dict[date, Fraction]:
+        """Return each day's share of the energy of some supplies."""
+        first = min(supply.first_day for supply in group)
+        last = max(supply.last_day for supply in group)
+        # A document has no energy by day for earlier periods, so their present energy stands in.
+        stated_wh = {day.day: day.community_wh for day in document.days}
+        weights = {
+            day: stated_wh.get(day, totals.sold_wh if group[0].is_sale else totals.bought_wh)
+            for day, totals in self.member_prices.energy.list_days(self.member, first, last).items()
+            if not totals.own_price_days
+        }
+        if not any(weights.values()):
+            weights = dict.fromkeys(days_between(first, last), 1)
+        total = sum(weights.values())
+        return {day: Fraction(weight, total) for day, weight in weights.items() if weight}
 
     def _counts(self, document: Document, line: Line) -> bool:
         """Return whether a line belongs to the saving."""
@@ -120,7 +182,7 @@ class Comparer(NamedTuple):
 
     def _split(self, document: Document, line: Line, *, is_sale: bool) -> Iterator[Supply]:
         """Divide a line where the comparison prices change, by the energy of the days."""
-        runs = self.list_prices(
+        runs = self.member_prices.list_common(
             line.first_day or document.first_day, line.last_day or document.last_day
         )
         shares: list[Fraction | int] = [1]
@@ -142,6 +204,7 @@ class Comparer(NamedTuple):
 
 
 def _convert_part(part: ComparedPart, *, is_sale: bool) -> Supply:
+    prices = part.community_micro_per_kwh or part.prices_micro_per_kwh
     return Supply(
         first_day=part.first_day,
         last_day=part.last_day,
@@ -149,7 +212,7 @@ def _convert_part(part: ComparedPart, *, is_sale: bool) -> Supply:
         energy_wh=part.energy_wh,
         net_cents=Fraction(part.net_nano, NANO_PER_CENT),
         rate_permille=part.rate_permille,
-        prices=Comparison(*part.prices_micro_per_kwh),
+        prices=Comparison(*prices),
         is_by_slot=True,
         is_own=part.is_own,
     )
@@ -192,6 +255,11 @@ def sum_corrected_vat_cents(corrections: Sequence[Supply], earlier: Sequence[Sup
 def round_cents(amount_nano: Fraction | int) -> int:
     """Round to cents; half a cent rounds up, as on documents."""
     return (amount_nano + NANO_PER_CENT // 2) // NANO_PER_CENT
+
+
+def round_mean(prices: Comparison) -> Comparison:
+    """Round mean prices to hundredths of a cent, in which they are named."""
+    return Comparison(*(round(price, -2) for price in prices))
 
 
 def _get_gross_permille(supply: Supply) -> int:

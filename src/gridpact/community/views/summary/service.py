@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from contextlib import suppress
 from dataclasses import replace
-from datetime import date, datetime, timedelta
+from datetime import date, timedelta
 from fractions import Fraction
 from functools import cache, cached_property, partial
-from itertools import groupby
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.issue_log import issued_documents
 from gridpact.community.database.bank import State
-from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.invoicing.references import parse_issuer
 from gridpact.community.members.directory import read_people
 from gridpact.community.payments.balances import dues, entries_of, read_owners
@@ -26,13 +23,14 @@ from gridpact.community.views.summary.documents import (
     Comparer,
     Supply,
     round_cents,
+    round_mean,
     sum_corrected_vat_cents,
 )
+from gridpact.community.views.summary.member_prices import MemberPrices
 from gridpact.community.views.summary.types import Accrual, MoneySummary, Saving
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import PERMILLE
-from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -51,9 +49,8 @@ class MoneyView:
 
     def __init__(self, office: Office) -> None:
         self._office = office
-        self._histories = read_supplier_history(office.folder)
+        self._prices = MemberPrices(office)
         self._compared: dict[tuple[str, str], tuple[Saving, list[Supply]]] = {}
-        self._list_prices = cache(self._find_prices)
         self.sum_savings = cache(self._sum_savings)
         """Returns the saving after fees of each member that has a document within a range."""
 
@@ -116,22 +113,7 @@ class MoneyView:
         Args:
             start_s: the start of one of the day's slots; by default a time outside the windows.
         """
-        ((_, _, common),) = self._list_prices(day, day)
-        own = self._histories[member].on(day)
-        if start_s is None:
-            return own.apply(common)
-        settings = self._office.settings
-        if not settings.has_own_prices(day):
-            terms = self._office.terms.on(day.isoformat())
-            tariff = terms.build_slot_tariff(day.isoformat(), start_s)
-            with suppress(InputError):  # `close` reports the missing tax rate.
-                permille = PERMILLE + settings.get_vat_permille(day)
-                common = Comparison(
-                    tariff.retail_micro_per_kwh * permille // PERMILLE,
-                    tariff.feed_in_micro_per_kwh,
-                    tariff.network_fee_micro_per_kwh * permille // PERMILLE,
-                )
-        return own.apply(common, datetime.fromtimestamp(start_s, settings.zone))
+        return self._prices.get(member, day, start_s)
 
     def get_purchase_rate(self, member: str, day: date) -> int:
         """Return the VAT that the community charges a member, in permille."""
@@ -160,9 +142,9 @@ class MoneyView:
             if totals.bought_wh:
                 cost_nano += self._add_vat_nano(member, day, totals, supplies)
                 cost_nano += totals.bought_wh * bought.network_fee
-            if _has_mean_prices(totals):  # A mean is named in hundredths of a cent.
+            if _has_mean_prices(totals) or self._has_windows(member, day, totals):
                 has_mean_prices = True
-                bought, sold = (Comparison(*(round(p, -2) for p in own)) for own in (bought, sold))
+                bought, sold = round_mean(bought), round_mean(sold)
             if totals.bought_wh:
                 retail.add(bought.retail)
                 network_fees.add(bought.network_fee)
@@ -187,9 +169,12 @@ class MoneyView:
             sum_members: the method of that name of the history.
         """
         parts: dict[str, dict[date, Totals]] = defaultdict(dict)
-        for start, end, _ in self._list_prices(first, last):
+        for start, end, _ in self._prices.list_common(first, last):
             for member, totals in sum_members(start, end).items():
                 parts[member][start] = totals
+        for member in parts:
+            if not self._prices.histories[member].is_constant:  # Its days cannot be added up first.
+                parts[member] = self._prices.energy.list_days(member, first, last)
         return {member: self.estimate_saving(member, days) for member, days in parts.items()}
 
     def sum_accrual(
@@ -229,8 +214,8 @@ class MoneyView:
         if known := self._compared.get((member, document.number)):
             return known
         comparer = Comparer(
-            self._list_prices,
-            self._histories[member],
+            member,
+            self._prices,
             partial(self._get_sales_rate, member),
             self._office.settings.prices,
         )
@@ -253,9 +238,12 @@ class MoneyView:
         self, member: str, day: date, totals: Totals, supplies: list[Supply]
     ) -> tuple[Fraction | int, Comparison, Comparison]:
         """Return a day's saving before fees, and the prices for its purchases and its sales."""
-        ((_, _, standing),) = self._list_prices(day, day)
+        ((_, _, standing),) = self._prices.list_common(day, day)
         common = _average_slot_prices(standing, totals)
-        own = common if totals.own_price_days else self._histories[member].on(day).apply(common)
+        own = common
+        for is_sale in _list_sides(totals):
+            if self._prices.has_entered(member, day, is_sale=is_sale):
+                own = self._prices.apply(member, day, own, is_sale=is_sale)
         if not supplies:  # The history has compared the day with the community's or binding prices.
             saved_nano = totals.saved_nano + totals.bought_wh * (own.retail - common.retail)
             if lost_nano := totals.sold_wh * (own.feed_in - common.feed_in):
@@ -269,11 +257,15 @@ class MoneyView:
         sales_nano = totals.earned_nano - totals.sold_wh * sold.feed_in
         return elsewhere_nano - totals.paid_nano * buyer_vat + sales_nano * seller_vat, bought, sold
 
+    def _has_windows(self, member: str, day: date, totals: Totals) -> bool:
+        own = self._prices.histories[member].on(day)
+        return any(own.get_windows(is_sale=is_sale) for is_sale in _list_sides(totals))
+
     def _add_vat_nano(
         self, member: str, day: date, totals: Totals, supplies: list[Supply]
     ) -> Fraction | int:
         """Return the amount of a day's purchases with VAT."""
-        ((_, _, common),) = self._list_prices(day, day)
+        ((_, _, common),) = self._prices.list_common(day, day)
         if supplies:
             _, ratio = _average([row for row in supplies if not row.is_sale], common)
             return totals.paid_nano * ratio
@@ -290,20 +282,6 @@ class MoneyView:
             return get_sales_rate(self._office.settings, self._statuses[member], day)
         except InputError:  # `close` reports the missing tax rate.
             return 0
-
-    def _find_prices(self, first: date, last: date) -> list[tuple[date, date, Comparison]]:
-        settings, runs = self._office.settings, []
-
-        def get_prices(day: date) -> Comparison:
-            try:
-                return settings.get_comparison(day)
-            except InputError:  # `close` reports the missing tax rate.
-                return settings.prices.get_comparison(day)
-
-        for prices, group in groupby(days_between(first, last), get_prices):
-            days = list(group)
-            runs.append((days[0], days[-1], prices))
-        return runs
 
     @cached_property
     def _statuses(self) -> dict[str, str | dict[date, str]]:
@@ -372,6 +350,12 @@ class MoneyView:
             amounts[owners[item.document.reference]].append((day, cents))
             amounts[parse_issuer(item.document.number)].append((day, -cents))
         return dict(amounts)
+
+
+def _list_sides(totals: Totals) -> list[bool]:
+    """Return `is_sale` for each direction with energy, unless the bill lines have the prices."""
+    energies_wh = {False: totals.bought_wh, True: totals.sold_wh}
+    return [is_sale for is_sale, wh in energies_wh.items() if wh and not totals.own_price_days]
 
 
 def _list_excesses(totals: Totals) -> list[tuple[int, int]]:

@@ -88,6 +88,15 @@ def supplier(
     feed_in_windows: Annotated[
         str, typer.Option(help="Hours with another feed-in price, in the same form.")
     ] = "",
+    first: Annotated[
+        datetime | None,
+        typer.Option(
+            "--from",
+            formats=_DAY,
+            help="First day of these prices. Default: all days, or the first day that has not "
+            "opened if they apply to trades.",
+        ),
+    ] = None,
     clear: Annotated[bool, typer.Option("--clear", help="Remove the stored prices.")] = False,
     passphrase_file: Passphrase = None,
     as_json: Json = False,
@@ -96,19 +105,26 @@ def supplier(
 
     In a market with the term supplier_prices=own, the member trades at no worse prices.
 
-    Example: `gridpact community supplier sonnfeld "Ada Moser" --retail 28.5`
+    Example: `gridpact community supplier sonnfeld "Ada Moser" --retail 28.5 --from 2026-03-01`
     """
-    from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
-    from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_prices
+    from gridpact.community import clock
+    from gridpact.community.actions.members.supplier_prices import SetSupplierPrices, find_first_day
+    from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
     from gridpact.community.members.directory import person_named, read_people
     from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
 
     runner = Runner(command, folder, passphrase_file, quiet=as_json)
     person = person_named(read_people(folder), member, "member")
-    stored = SupplierPrices() if clear else read_supplier_prices(folder)[person.id]
+    first_day = first.date() if first else None
+    day = first_day or date.max
     outcome = None
     if clear or retail is not None or feed_in is not None or retail_windows or feed_in_windows:
-        action = SetSupplierPrices.from_texts(person.id, **format_supplier_prices(stored))
+        since = find_first_day(runner.office, person, first_day, clock.today(runner.office))
+        day = since if since > date.min else date.max
+        # The price that is not given stays as it is on that day.
+        stored = SupplierPrices() if clear else read_supplier_history(folder)[person.id].on(day)
+        texts = format_supplier_prices(stored)
+        action = SetSupplierPrices.from_texts(person.id, **texts, first_day=first_day)
         if retail is not None:
             price = _convert_cents(retail, "retail")
             action = replace(action, retail_micro_per_kwh=price, retail_windows="")
@@ -126,16 +142,19 @@ def supplier(
         elif find_binding_day(runner.office, person):
             _ = runner.session.key  # A wrong passphrase must change nothing.
         outcome = runner.run(action)
-    prices = read_supplier_prices(folder)[person.id]
+    history = read_supplier_history(folder)[person.id]
     if as_json:
-        day = outcome.result.isoformat() if outcome and outcome.result else None
-        result = {"binds_from": day, "findings": runner.encode_findings()}
-        print_json({"member": person.id, **prices.to_json(), **result})
+        binds_from = outcome.result.isoformat() if outcome and outcome.result else None
+        result = {"binds_from": binds_from, "findings": runner.encode_findings()}
+        print_json({"member": person.id, **history.on(day).to_json(), **result})
         return
     unit = get_price_unit(runner.office.settings.currency)
-    for key, text in format_supplier_prices(prices).items():
-        shown = f"{text} {unit}" if text else "the community's price"
-        typer.echo(f"{key.replace('_', '-')}: {shown}")
+    for since, prices in history.entries or [(date.min, SupplierPrices())]:
+        if since > date.min:
+            typer.echo(f"from {since}")
+        for key, text in format_supplier_prices(prices).items():
+            shown = f"{text} {unit}" if text else "the community's price"
+            typer.echo(f"{key.replace('_', '-')}: {shown}")
     if outcome:
         typer.echo(str(outcome.summary))
 

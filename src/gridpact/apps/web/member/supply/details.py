@@ -28,7 +28,7 @@ from gridpact.community.contracts.notices import (
 )
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.contracts.records import find_holding
-from gridpact.community.database.supplier_prices import read_supplier_prices
+from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.views.contracts.savings import DAYS_MIN
 from gridpact.core.text.translation import Message
 from gridpact.core.units import MICRO_PER_CENT, QUANTITY_MAX
@@ -204,6 +204,8 @@ def _render_page(request: WebRequest, contract_id: str, form: Form) -> Response[
         for step in list_steps(contract)
         for name in (reader.get_name(step.signature.party),)
     ]
+    start = max(row.first_day, reader.today)
+    supplier = read_supplier_history(reader.office.folder)[context.member].on(start)
     return render(
         request,
         "member/supply/contract.html",
@@ -224,9 +226,8 @@ def _render_page(request: WebRequest, contract_id: str, form: Form) -> Response[
         ],
         estimates=list_estimates(reader, row) if contract in reader.offers else [],
         days_min=DAYS_MIN,
-        comparison=read_supplier_prices(reader.office.folder)[get_context(request).member].apply(
-            reader.office.settings.get_comparison(max(row.first_day, reader.today))
-        ),
+        comparison=supplier.apply(reader.office.settings.get_comparison(start)),
+        has_windows=bool(supplier.retail_windows),
         clauses=list_clauses(terms.clauses),
         has_pdf=_has_pdf(reader, contract),
         can_mail=_can_mail(reader, contract),

@@ -62,9 +62,8 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
     is_unsigned = False
     if not agent.has_own_key:
         history = read_supplier_history(office.folder)[person.id]
-        prices = history.on(date.max)
-        has_prices = prices != SupplierPrices()
-        is_unsigned = not _is_on_ledger(office, terms, person, prices, next_day)
+        has_prices = history.on(date.max) != SupplierPrices()
+        is_unsigned = not _is_on_ledger(office, terms, person, history.on(next_day), next_day)
         if has_prices and not is_unsigned:
             since = _find_first_day(office, terms, history)
     else:

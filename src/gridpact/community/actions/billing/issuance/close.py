@@ -66,6 +66,7 @@ from gridpact.community.trading.market_days import (
 )
 from gridpact.community.trading.unconfirmed_days import list_blocking_days, require_confirmed
 from gridpact.community.views.billing.periods import days_to_settle
+from gridpact.community.views.summary.member_prices import MemberPrices
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.tables.calendar import days_between
@@ -333,6 +334,7 @@ def draft_bills(
     # Empty bills are the only record that a period is closed if an organiser charges no fees, or if
     # members exchanged no energy. Without that record, its days would never end or be archived.
     needs_empty_bills = mode.issuer == "seller" or _has_only_unbilled_days(office, period)
+    prices = MemberPrices(office)
     problems: list[Problem] = []
     for person in people:
         member, own_key = person.id, bill_key(person.id, period)
@@ -344,7 +346,9 @@ def draft_bills(
             yield ClosedBill(member, numbering.next_sequence, [], proof, name, deferred=later)
         moved = [line for lines in sources.values() for line in lines]
         try:
-            unnumbered = documents_of(office, person, period, own + moved, issue_date, rows)
+            unnumbered = documents_of(
+                office, person, period, own + moved, issue_date, rows, prices=prices
+            )
         except InputError as error:
             problems += error.problems
             continue

@@ -7,17 +7,23 @@ from collections.abc import Sequence
 from datetime import date
 from functools import cache, partial
 
+from msgspec import UNSET
+
 from gridpact.community.billing.bill_items import get_purpose
 from gridpact.community.billing.comparisons import list_compared_energy
 from gridpact.community.billing.daily_energy import read_days
 from gridpact.community.billing.documents import KINDS, check_draft, make_writer, party_of
+from gridpact.community.billing.drafts import ComparedEnergy, Kind
 from gridpact.community.billing.market_rows import sum_market_rows
 from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.billing.series import Series
-from gridpact.community.invoicing.types import Document, Vat
+from gridpact.community.database.identity_salts import read_salts
+from gridpact.community.invoicing.types import ComparedPart, Document, Vat
 from gridpact.community.member_types import Person
+from gridpact.community.members.identity_hashes import derive_opening
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import Office
+from gridpact.community.views.summary.member_prices import MemberPrices
 from gridpact.core.model import BillLine
 from gridpact.core.text.translation import Message
 
@@ -36,6 +42,7 @@ def documents_of(
     today: date,
     office_rows: OfficeRows | None = None,
     cancelled: Sequence[Document] = (),
+    prices: MemberPrices | None = None,
 ) -> list[Document]:
     """Write a member's documents of a period, without numbers.
 
@@ -43,6 +50,7 @@ def documents_of(
         lines: the lines of its bill on the ledger.
         office_rows: the source of fees and VAT, which several documents can share.
         cancelled: for a replacement, its predecessors, the oldest first.
+        prices: the source of suppliers' prices, which several documents can share.
     Raises:
         InputError: a detail that the law or the bank requires is missing.
     """
@@ -58,6 +66,7 @@ def documents_of(
         facts.people[person.id] = person
         office_rows = OfficeRows(facts)
     period_days = office_rows.facts.list_days(period)
+    prices = prices or MemberPrices(office)
     documents = []
     for line_kind, kind in KINDS.items():
         series = Series(person.id, kind)
@@ -76,8 +85,12 @@ def documents_of(
             continue
         days, messages = read_days(office, person, line_kind, period_days, own_lines, cancelled)
         notes[:0] = map(translator.render, mode.list_notes(person.id, kind, rows, days, messages))
-        compared = list_compared_energy(settings, own_lines, member.vat_timeline, get_vat)
-        documents.append(writer.write(member, kind, rows, days, compared, notes))
+        common = list_compared_energy(settings, own_lines, member.vat_timeline, get_vat)
+        compared = [_apply_entered_price(prices, person.id, part, kind) for part in common]
+        document = writer.write(member, kind, rows, days, compared, notes)
+        if compared != common:
+            document = _record_entered_prices(office, person, document, compared, common)
+        documents.append(document)
     penalties = [line for line in lines if get_purpose(line) == "penalties"]
     no_vat = Vat("O", 0, translator.render(NOT_A_SUPPLY))
     calendar = settings.calendar
@@ -88,6 +101,43 @@ def documents_of(
         check_draft(document, profile)
     # A replacement is written without the others.
     return documents if cancelled else _add_other_savings(documents)
+
+
+def _apply_entered_price(
+    prices: MemberPrices, member: str, part: ComparedEnergy, kind: Kind
+) -> ComparedEnergy:
+    """Return a day's energy at the member's price, as its pages compare it."""
+    is_sale = kind == "self_billed"
+    if part.source == "own" or not prices.has_entered(member, part.day, is_sale=is_sale):
+        return part
+    return part._replace(prices=prices.apply(member, part.day, part.prices, is_sale=is_sale))
+
+
+def _record_entered_prices(
+    office: Office,
+    person: Person,
+    document: Document,
+    compared: Sequence[ComparedEnergy],
+    common: Sequence[ComparedEnergy],
+) -> Document:
+    """Store each day with both prices, so that pages can follow when the member changes its own."""
+    parts = tuple(
+        ComparedPart(
+            first_day=part.day,
+            last_day=part.day,
+            energy_wh=part.energy_wh,
+            net_nano=part.net_nano,
+            rate_permille=part.vat.rate_permille,
+            prices_micro_per_kwh=part.prices[:],
+            is_own=part.source == "own",
+            community_micro_per_kwh=other.prices[:] if other != part else UNSET,
+        )
+        for part, other in zip(compared, common, strict=True)
+    )
+    # Partners have the document's hash, and may know everything else that it covers.
+    salt = read_salts(office.folder).get(person.id)
+    blinding = derive_opening(salt, "supplier", str(document.first_day)).hex() if salt else UNSET
+    return dataclasses.replace(document, compared_parts=parts, blinding=blinding)
 
 
 def _add_other_savings(documents: list[Document]) -> list[Document]:
