@@ -126,7 +126,7 @@ def check_conservation(folder, net_wh, series):
 
 
 def compute_mixed_ug(net_wh, series):
-    """Return each member's location-based carbon if everybody draws the same mix."""
+    """Return each member's traced carbon if everybody draws the same mix."""
     masses_ug = dict.fromkeys(NAMES, Fraction(0))
     for hour, signed in enumerate(series):
         given_wh = sum(max(0, own[hour]) for own in net_wh.values())

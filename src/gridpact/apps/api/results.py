@@ -154,7 +154,7 @@ class Result:
     )
     carbon_statements = _frames(
         "carbon_statements",
-        "One row per billing day and participant: location-based and market-based carbon.",
+        "One row per billing day and participant: traced and market-based carbon.",
     )
     carbon_lines = _frames("carbon_lines", "One row per slot of a carbon statement.")
     carbon_mix = _frames(

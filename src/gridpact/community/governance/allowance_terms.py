@@ -154,7 +154,7 @@ def describe_allowance_terms(terms: AllowanceTerms, currency: str) -> Iterator[M
     if terms.is_market_based:
         yield Message("Emissions are market-based: green energy that a member buys has none.")
     else:
-        yield Message("Emissions are location-based: they follow the physical flow of power.")
+        yield Message("Emissions are traced: they follow the physical flow of power.")
     if terms.cycle_months == 1:
         yield Message("A cycle is a calendar month.")
     else:

@@ -47,7 +47,7 @@ class AllowancePolicy:
     fine_micro: int
     """Fine per missing allowance, in micro-currency."""
     contractual: bool = False
-    """Whether market-based emissions count instead of location-based (flow-traced) ones."""
+    """Whether market-based emissions count instead of traced ones."""
 
 
 @dataclass(frozen=True, slots=True)

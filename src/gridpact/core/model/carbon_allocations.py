@@ -1,6 +1,6 @@
 """Carbon records on the ledger, in integer micrograms per slot and member.
 
-Micrograms are exact, because they are mg/kWh times Wh. Physical (location-based) carbon follows the
+Micrograms are exact, because they are mg/kWh times Wh. Physical (traced) carbon follows the
 power flow, and contractual (market-based) carbon follows the contracts. They answer different
 questions and are never added together.
 """
@@ -113,7 +113,7 @@ class CarbonStatement(Wire, frozen=True):
     charged_wh: Int64
     discharged_wh: Int64
     load_ug: Int64
-    """Location-based carbon of the consumption."""
+    """Traced carbon of the consumption."""
     charged_ug: Int64
     discharged_ug: Int64
     bought_wh: Int64

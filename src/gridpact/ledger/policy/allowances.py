@@ -28,7 +28,7 @@ class AllowanceTerms(Wire, frozen=True):
     per_kwh_g: Annotated[int, Meta(ge=0, le=PER_KWH_MAX_G)]
     """Further allocation for each kWh that it imports."""
     is_market_based: Flag
-    """1 if market-based emissions count, and 0 if location-based ones do."""
+    """1 if market-based emissions count, and 0 if traced ones do."""
     fine_micro: Annotated[int, Meta(ge=1, le=FINE_MAX_MICRO)]
     """Fine per missing gram."""
     fine_cap_nano: Annotated[int, Meta(ge=1, le=FINE_CAP_MAX_NANO)]

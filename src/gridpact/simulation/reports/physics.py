@@ -231,7 +231,7 @@ class CarbonTotals:
     generated_ug: int
     """Carbon emitted by members' plants."""
     load_ug: int
-    """Location-based carbon of members' consumption."""
+    """Traced carbon of members' consumption."""
     lost_ug: int
     stored_ug: int
     """Carbon charged minus carbon discharged."""
@@ -247,7 +247,7 @@ class CarbonTotals:
 
 
 def carbon_sentence(totals: CarbonTotals) -> str:
-    """Describe the location-based and market-based emissions of members' consumption."""
+    """Describe the traced and market-based emissions of members' consumption."""
     other_flows = f"losses {mass_text(totals.lost_ug)}, exported {mass_text(totals.exported_ug)}"
     if totals.stored_ug:
         other_flows += f", stored {mass_text(totals.stored_ug)}"
@@ -255,7 +255,7 @@ def carbon_sentence(totals: CarbonTotals) -> str:
     has_statements = totals.contractual_bought_wh + totals.contractual_supplied_wh > 0
     by_contract = f"; market-based {mass_text(contractual_ug)}" if has_statements else ""
     return (
-        f"location-based {mass_text(totals.load_ug)} for members' consumption "
+        f"traced {mass_text(totals.load_ug)} for members' consumption "
         f"({intensity_text(totals.load_ug, totals.load_wh)}), {other_flows}{by_contract}"
     )
 

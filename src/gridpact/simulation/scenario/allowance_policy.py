@@ -20,7 +20,7 @@ LATER = {
     "history": LaterAllocation.HISTORY,
 }
 CONTRACTUAL = {"traced": False, "contractual": True}
-"""Whether each `emissions` choice uses market-based rather than location-based carbon."""
+"""Whether each `emissions` choice uses market-based rather than traced carbon."""
 RATES = {
     "benchmark_mg_per_kwh": LaterAllocation.BENCHMARK,
     "history_permille": LaterAllocation.HISTORY,

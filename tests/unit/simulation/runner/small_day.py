@@ -69,7 +69,7 @@ def run(scenario: Scenario, folder: Path) -> Village:
 
 
 GENERATION, IMPORT, SUPPLIER = 41_000, 400_000, 300_000
-"""Intensities in mg/kWh: members' plants, location-based imports, market-based supply."""
+"""Intensities in mg/kWh: members' plants, traced imports, market-based supply."""
 BATTERY = Battery(
     capacity_wh=4_000,
     charge_w=2_000,

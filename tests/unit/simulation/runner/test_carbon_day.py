@@ -212,7 +212,7 @@ def test_day_without_a_carbon_policy_has_no_carbon(tmp_path: Path) -> None:
     assert run_json(village.result, None)["carbon"] is None
 
 
-def test_summary_separates_location_based_and_market_based_carbon(village: Village) -> None:
+def test_summary_separates_traced_and_market_based_carbon(village: Village) -> None:
     carbon = run_json(village.result, None)["carbon"]
     assert isinstance(carbon, dict)
     assert carbon["residual_ug"] == 0

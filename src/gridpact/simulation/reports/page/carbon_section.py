@@ -1,4 +1,4 @@
-"""Carbon section of the HTML report, with location-based and market-based figures kept apart."""
+"""Carbon section of the HTML report, with traced and market-based figures kept apart."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 MEMBERS_SHOWN = 20
 PHYSICAL = (
-    "Location-based emissions follow the power flow: the power that leaves a bus has the same "
+    "Traced emissions follow the power flow: the power that leaves a bus has the same "
     "mix of sources as the power that enters it, and each household counts as a bus. Households "
     "near a plant therefore use its energy, regardless of who bought it."
 )
@@ -117,7 +117,7 @@ def _render_physical_totals(totals: CarbonTotals) -> Html:
         ("Stored", mass_text(totals.stored_ug)),
         ("Exported", mass_text(totals.exported_ug)),
     ]
-    return small_table("Location-based (by power flow)", rows)
+    return small_table("Traced (by power flow)", rows)
 
 
 def _render_contractual_totals(totals: CarbonTotals) -> Html:
@@ -148,7 +148,7 @@ def _draw_snapshot(result: RunResult) -> tuple[tuple[Figure, ...], str]:
 
 
 def _render_members(result: RunResult) -> Html:
-    """List the members with the highest location-based emissions, and their market-based ones."""
+    """List the members with the highest traced emissions, and their market-based ones."""
     statements = result.carbon.statements if result.carbon is not None else ()
     ranked = sorted(statements, key=lambda daily: -daily.statement.load_ug)
     labels = labels_of(result)
@@ -168,8 +168,8 @@ def _render_members(result: RunResult) -> Html:
         Heading("Member", holds="words"),
         Heading("Day", holds="time"),
         Heading("Consumed", "kWh"),
-        Heading("Carbon", "location-based"),
-        Heading("Intensity", "location-based"),
+        Heading("Carbon", "traced"),
+        Heading("Intensity", "traced"),
         Heading("From suppliers", "share of consumption"),
         Heading("Carbon", "market-based"),
     )

@@ -47,11 +47,11 @@ def mix_of(result: RunResult) -> Figure:
     return mix_figure(result, timeline, use_of(result, timeline))
 
 
-def test_location_based_and_market_based_carbon_are_separate(result: RunResult) -> None:
+def test_traced_and_market_based_carbon_are_separate(result: RunResult) -> None:
     totals = carbon_totals(result)
     assert totals is not None
     page = part(result)
-    assert "Location-based" in page
+    assert "Traced" in page
     assert "Market-based" in page
     assert mass_text(totals.load_ug) in page
     assert mass_text(totals.contractual_supplied_ug) in page
@@ -77,7 +77,7 @@ def test_the_page_links_the_part_and_draws_it(result: RunResult) -> None:
 
 def test_the_terminal_has_one_carbon_line(result: RunResult) -> None:
     facts = facts_of(result)
-    assert facts["Carbon"].startswith("location-based ")
+    assert facts["Carbon"].startswith("traced ")
     assert "; market-based " in facts["Carbon"]
     assert facts["Residuals"].endswith(", carbon 0 \N{MICRO SIGN}g")
 
