@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from calendar import monthrange
-from collections import Counter, defaultdict
+from collections import defaultdict
 from dataclasses import dataclass, field
 from datetime import timedelta
-from itertools import groupby
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 import numpy as np
 from msgspec import UNSET, UnsetType
 
+from gridpact.community.billing.comparison_note import note_comparison
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
 from gridpact.community.invoicing.types import Adjustment, ComparedPart, Item
 from gridpact.community.readings.series import FED_IN
 from gridpact.community.tariffs.fees import FeeCharge, charge_whole_months
 from gridpact.community.tariffs.prices import SHARED_CENTS, Comparison, micro_per_kwh
-from gridpact.core.text.translation import Energy, Message, Translator
+from gridpact.core.text.translation import Message, Translator
 from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT, floor_divide, money_nano
 
 if TYPE_CHECKING:
@@ -42,10 +42,6 @@ GRID_LINES = {
     "self_billed": Message("Energy fed into the grid"),
 }
 SHARED_ROUNDING = Message("Only the total is rounded, so a row can be one cent higher or lower.")
-VAT_IN_COMPARISON = {
-    "invoice": Message("These prices include VAT and are compared with our prices plus VAT."),
-    "self_billed": Message("The comparison adds VAT to this price and to ours."),
-}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -204,6 +200,8 @@ class Writer:
     qr_iban: str = ""
     payout_file: bool = False
     account_holder: str = ""
+    is_between_members: bool = False
+    """Whether the invoices are in the name of a member who sells by contract."""
 
     def write(
         self,
@@ -224,7 +222,11 @@ class Writer:
             for row, net_cents in zip(rows, cents, strict=True)
         )
         energy_wh = sum(line.energy_wh for line in lines)
-        comparison_notes = self._note_comparisons(kind, compared) if energy_wh > 0 else []
+        comparison = note_comparison(
+            kind, compared, self.first_day, translator, is_between_members=self.is_between_members
+        )
+        if comparison and energy_wh > 0:
+            notes = [*notes, comparison]
         own = [(part.energy_wh, part.prices) for part in compared if part.day >= self.first_day]
         fee = average_network_fee(own) if kind == "invoice" else 0
         collects = kind == "invoice" and self.sepa and self.community.creditor_id
@@ -250,7 +252,7 @@ class Writer:
                 )
             ),
             lines=lines,
-            notes=(*notes, *comparison_notes),
+            notes=tuple(notes),
             reference="",
             mandate=member.mandate if collects else None,
             days=tuple(days) if energy_wh else (),
@@ -284,64 +286,6 @@ class Writer:
             )
             for group in groups.values()
             if (energy_wh := sum(part.energy_wh for part in group))
-        )
-
-    def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
-        """Name the comparison prices."""
-        note = self._note_by_energy if _has_slot_prices(compared) else self._note_by_day
-        notes = note(kind, compared)
-        if any(part.vat.rate_permille for part in compared):
-            notes[-1] += " " + self.translator.render(VAT_IN_COMPARISON[kind])
-        return notes
-
-    def _note_by_energy(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
-        """Name each price with its energy, from which a member can recompute the saving."""
-        energies_wh: Counter[str] = Counter()
-        for part in self._sum_parts(compared):
-            prices = Comparison(*part.prices_micro_per_kwh)
-            energies_wh[self._note_comparison(kind, prices)] += part.energy_wh
-        return [
-            self.translator.gettext("For {energy}: {note}", energy=Energy(energy_wh), note=note)
-            for note, energy_wh in energies_wh.most_common()
-            if energy_wh
-        ]
-
-    def _note_by_day(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
-        """Name the prices, with the first billed day of each if they change."""
-        ordered = sorted(compared, key=lambda part: part.day)
-        # Formatting is slow, so each run of days with the same prices is formatted once.
-        changes = (next(parts) for _, parts in groupby(ordered, lambda part: part.prices))
-        starts = [
-            (note, next(parts).day)
-            for note, parts in groupby(
-                changes, lambda part: self._note_comparison(kind, part.prices)
-            )
-        ]
-        return [
-            self.translator.gettext("From {day}: {note}", day=day, note=note)
-            if len(starts) > 1
-            else note
-            for note, day in starts
-        ]
-
-    def _note_comparison(self, kind: Kind, prices: Comparison) -> str:
-        """Name the prices with which a document compares the community's."""
-        format_price = self.translator.format_cents_per_kwh
-        if kind == "self_billed":
-            return self.translator.gettext(
-                "Compared with {price}, which the grid pays for energy fed in.",
-                price=format_price(prices.feed_in),
-            )
-        if not prices.network_fee:
-            return self.translator.gettext(
-                "Compared with {price} from a supplier, with all charges.",
-                price=format_price(prices.retail),
-            )
-        return self.translator.gettext(
-            "Compared with {price} from your own supplier, "
-            "of which {network_fee} for the grid are due here too.",
-            price=format_price(prices.retail),
-            network_fee=format_price(prices.network_fee),
         )
 
 

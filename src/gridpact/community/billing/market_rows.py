@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal, get_args
 
 from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh, get_subject
 from gridpact.community.billing.drafts import GRID_LINES, Row
-from gridpact.community.invoicing.labels import TRANSFER_ROW
+from gridpact.community.invoicing.labels import SIDE_PAYMENT_ROW
 from gridpact.community.invoicing.types import Item
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
@@ -47,7 +47,7 @@ _CARBON_PENALTIES = {
 }
 _OWN_ROWS = {"premiums": Message("Premiums for green certificates"), **_CARBON_PENALTIES}
 """The subjects of bill lines that would distort the other rows of their item."""
-ROW_TEXTS = (*_TEXTS.values(), *_OWN_ROWS.values(), TRANSFER_ROW)
+ROW_TEXTS = (*_TEXTS.values(), *_OWN_ROWS.values(), SIDE_PAYMENT_ROW)
 
 
 def sum_market_rows(
@@ -84,17 +84,17 @@ def sum_market_rows(
             for text, timed in _split_windows(group, whole):
                 if name == period:
                     for label, part in _split_shared(timed, text, item):
-                        rows += price(part, (label, TRANSFER_ROW))
+                        rows += price(part, (label, SIDE_PAYMENT_ROW))
                     continue
                 span_name = translator.format_period(*calendar.days_of(name))
                 reversals, replacements = _split_corrections(timed)
                 before = [
                     Message("Correction of {period}: {item} (old amount)", period=span_name, item=t)
-                    for t in (text, TRANSFER_ROW)
+                    for t in (text, SIDE_PAYMENT_ROW)
                 ]
                 after = [
                     Message("Correction of {period}: {item} (new amount)", period=span_name, item=t)
-                    for t in (text, TRANSFER_ROW)
+                    for t in (text, SIDE_PAYMENT_ROW)
                 ]
                 corrections += price(reversals, before) + price(replacements, after)
     if len({row.vat for row in rows}) == 1:  # only a change of the VAT rate needs dates
@@ -153,7 +153,7 @@ def _price_sales(
     vat: Vat,
     translator: Translator,
 ) -> list[Row]:
-    """Return the rows of `_price` with the first text, and a bargain's transfer with the second."""
+    """Return the rows of `_price` with the first text, and a side payment with the second."""
     rows = list(_price(lines, texts[0], purpose, item, vat, translator))
     if not (transfers := list(filter(is_transfer, lines))):
         return rows

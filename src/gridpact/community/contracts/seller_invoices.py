@@ -130,7 +130,9 @@ class SellerInvoices:
 
     def __init__(self, rows: OfficeRows, period: str, issue_date: date) -> None:
         self._rows, self._period, self._office = rows, period, rows.facts.office
-        self._writer = make_writer(self._office, period, issue_date)
+        self._writer = replace(
+            make_writer(self._office, period, issue_date), is_between_members=True
+        )
         self._days = list(days_between(self._writer.first_day, self._writer.last_day))
 
     @cached_property

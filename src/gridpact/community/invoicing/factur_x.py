@@ -37,14 +37,7 @@ def write_xml(document: Document) -> bytes:
     from facturx import generate_xml
     from lxml import etree
 
-    # Only untaxed lines may have an exemption reason (BR-S-10), so a special rate's becomes a note.
-    rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
     translator = Translator(document.language, document.community.country, document.currency)
-    rehearsal = translator.render(REHEARSAL) if document.rehearsal else ""
-    introduction, closing = (" ".join(t or ()) for t in (document.introduction, document.closing))
-    organiser = describe_organiser(document, translator)
-    readings = describe_readings(document, translator)
-    notes = (rehearsal, introduction, *organiser, *readings, *document.notes, *rates, closing)
     coded_notes = [(REASON, reason) for reason in document.correction_reasons or ()]
     if document.earlier_cents:  # It is only a note, since accounting programs have it already.
         coded_notes.append((PAYMENT_INFORMATION, describe_earlier_amount(document, translator)))
@@ -61,7 +54,7 @@ def write_xml(document: Document) -> bytes:
         "BT-73": document.first_day,
         "BT-74": document.last_day,
         "BT-83": document.reference,
-        "BG-1": [{"BT-22": note} for note in notes if note]
+        "BG-1": [{"BT-22": note} for note in list_uncoded_notes(document)]
         + [{"BT-21": code, "BT-22": note} for code, note in coded_notes],
         "BG-3": [{"BT-25": number} for number in (document.cancels, document.replaces) if number],
         "BG-4": _party(document.seller, document),
@@ -108,6 +101,19 @@ def write_xml(document: Document) -> bytes:
     if schema is not None:
         schema.assertValid(etree.fromstring(xml))
     return xml
+
+
+def list_uncoded_notes(document: Document) -> list[str]:
+    """Return the XML's notes without a subject code, among which are the document's own."""
+    # Only untaxed lines may have an exemption reason (BR-S-10), so a special rate's becomes a note.
+    rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
+    translator = Translator(document.language, document.community.country, document.currency)
+    rehearsal = translator.render(REHEARSAL) if document.rehearsal else ""
+    introduction, closing = (" ".join(t or ()) for t in (document.introduction, document.closing))
+    organiser = describe_organiser(document, translator)
+    readings = describe_readings(document, translator)
+    notes = (rehearsal, introduction, *organiser, *readings, *document.notes, *rates, closing)
+    return [note for note in notes if note]
 
 
 @cache

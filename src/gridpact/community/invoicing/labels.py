@@ -26,7 +26,9 @@ Payment = Literal[
 
 COLUMNS = (Message("Description"), Message("Quantity"), Message("Price"), Message("Amount"))
 REHEARSAL = Message("This is a rehearsal. Nothing is owed: do not pay or book any amount.")
-TRANSFER_ROW = Message("Transfer from the bargain")
+SIDE_PAYMENT_ROW = Message("Side payment from the bargain")
+EARLIER_SIDE_PAYMENT_ROW = Message("Transfer from the bargain")
+"""The same row on documents of earlier releases."""
 
 
 def mark_rehearsal(title: str, translator: Translator, *, is_rehearsal: bool) -> str:
@@ -235,22 +237,16 @@ def _state_figures(document: Document, translator: Translator) -> Iterator[Messa
     if fee is UNSET or document.cancels or document.elsewhere_cents is None:
         return
     if (saved_cents := document.saved_cents) is not None:
-        amount = translator.format_cents(abs(saved_cents))
-        if saved_cents < 0:
-            yield Message("After fees, the community cost you *{amount} extra*.", amount=amount)
-        elif document.organiser:  # The organiser's fees are on an invoice of their own.
-            yield Message("With this seller, you saved *{amount}*.", amount=amount)
-        elif any(translator.render(TRANSFER_ROW) in line.what for line in document.lines):
-            yield Message("In all, including the transfer, you gained *{amount}*.", amount=amount)
-        elif document.kind == "self_billed":  # The member's fees are on its invoice.
-            yield Message("By selling to neighbours, you gained *{amount}*.", amount=amount)
-        else:
-            yield Message("You saved *{amount}* after fees.", amount=amount)
+        yield _state_saving(document, saved_cents, translator)
         if any(map(document.is_correction, document.lines)):
             yield Message("This includes the corrections.")
         if document.other_saved_cents:
-            total = translator.format_cents(saved_cents + document.other_saved_cents)
-            yield Message("Saved on all documents of this period: *{amount}*.", amount=total)
+            total_cents = saved_cents + document.other_saved_cents
+            total = translator.format_cents(abs(total_cents))
+            if total_cents < 0:
+                yield Message("Loss on all documents of this period: *{amount}*.", amount=total)
+            else:
+                yield Message("Saved on all documents of this period: *{amount}*.", amount=total)
     energy_wh, cost_nano = document.sum_purchases(fee)
     if document.kind == "invoice" and energy_wh > 0:
         yield Message(
@@ -258,6 +254,26 @@ def _state_figures(document: Document, translator: Translator) -> Iterator[Messa
             price=translator.format_fraction(cost_nano // energy_wh, MICRO_PER_CENT, 1),
             unit=get_price_unit(document.currency),
         )
+
+
+def _state_saving(document: Document, saved_cents: int, translator: Translator) -> Message:
+    """State a document's own saving, or its loss if that is negative."""
+    amount = translator.format_cents(abs(saved_cents))
+    rows = [translator.render(row) for row in (SIDE_PAYMENT_ROW, EARLIER_SIDE_PAYMENT_ROW)]
+    # The organiser's fees are on an invoice of their own, and so are those of a member who sells.
+    if document.organiser:
+        gain = Message("With this seller, you saved *{amount}*.", amount=amount)
+        loss = Message("With this seller, you lost *{amount}*.", amount=amount)
+    elif any(row in line.what for row in rows for line in document.lines):
+        gain = Message("Including the side payment, you gained *{amount}*.", amount=amount)
+        loss = Message("Including the side payment, you lost *{amount}*.", amount=amount)
+    elif document.kind == "self_billed":
+        gain = Message("By selling to neighbours, you gained *{amount}*.", amount=amount)
+        loss = Message("By selling to neighbours, you lost *{amount}*.", amount=amount)
+    else:
+        gain = Message("You saved *{amount}* after fees.", amount=amount)
+        loss = Message("You lost *{amount}* after fees.", amount=amount)
+    return loss if saved_cents < 0 else gain
 
 
 def _summarize_invoice(document: Document, extra_cents: int, amount: str) -> Iterator[Message]:

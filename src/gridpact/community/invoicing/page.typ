@@ -12,9 +12,10 @@
 #let small(body) = text(8pt, grey, body)
 #let lines(items) = items.map(item => [#item]).join(linebreak())
 
+#let margin = (left: 25mm, right: 20mm, top: 20mm, bottom: 18mm)
 #set page(
   paper: "a4",
-  margin: (left: 25mm, right: 20mm, top: 20mm, bottom: 18mm),
+  margin: margin,
   footer: context {
     let last = counter(page).final().first()
     if last > 1 {
@@ -66,61 +67,38 @@
 ))
 #if d.preview != "" { text(weight: "semibold", d.preview) }
 
-#let cells((what, details, quantity, price, amount), note: small) = (
-  { [#what]; if details != "" { h(2mm); note(details) } }, quantity, price, amount,
-)
-#let correction = if d.correction == none { () } else {
-  let (title, rows, reasons, effect) = d.correction
-  let wide(body) = table.cell(colspan: 4, body)
-  let words = reasons.map(reason => [#reason]) + if effect == "" { () } else { (strong(effect),) }
-  // A box keeps the days together if they need a line of their own.
-  let row = cells.with(note: details => box(small(details)))
-  (wide(text(green, weight: "semibold", title)), ..rows.map(row).flatten())
-  if words.len() > 0 { (wide(words.join(linebreak())),) }
+#let remarks = {
+  block(small(lines(d.notes)))
+  if d.account != none {
+    block(breakable: false, stroke: 0.5pt + light, inset: 3mm, radius: 2mm, width: 100%, grid(
+      columns: (1fr, auto, auto), column-gutter: 6mm, row-gutter: 2mm, align: (left, left, right),
+      grid.cell(rowspan: 3)[*#d.account.title* \ #small(d.account.note)],
+      ..d.account.rows.slice(0, -1).flatten(), ..d.account.rows.last().map(strong),
+    ))
+  }
+  if d.closing.len() > 0 { block(lines(d.closing)) }
 }
-#table(
-  columns: (1fr, auto, auto, auto),
-  align: (left, right, right, right),
-  stroke: (_, _) => (bottom: 0.5pt + light),
-  inset: (x, _) => (left: if x > 0 { 4mm } else { 0mm }, right: 0mm, y: 2.2mm),
-  table.header(..d.header.map(small)),
-  ..d.rows.map(cells).flatten(),
-  ..correction,
-  ..d.totals.enumerate().map(((i, (label, amount))) => {
-    let weight = if i + 1 == d.totals.len() { "semibold" } else { "regular" }
-    (table.cell(colspan: 3, text(weight: weight, label)), text(weight: weight, amount))
-  }).flatten(),
-)
-#small(lines(d.notes))
-#if d.account != none {
-  block(breakable: false, stroke: 0.5pt + light, inset: 3mm, radius: 2mm, width: 100%, grid(
-    columns: (1fr, auto, auto), column-gutter: 6mm, row-gutter: 2mm, align: (left, left, right),
-    grid.cell(rowspan: 3)[*#d.account.title* \ #small(d.account.note)],
-    ..d.account.rows.slice(0, -1).flatten(), ..d.account.rows.last().map(strong),
-  ))
-}
-#if d.closing.len() > 0 { block(lines(d.closing)) }
 
-#if d.chart != none {
+// The highest bar of the chart gets the room that is left on the page, within these bounds.
+#let (bar-min, bar-max) = (8mm, 22mm)
+#let chart(height) = if d.chart != none {
   let dot(colour) = box(width: 2mm, height: 2mm, fill: colour)
   block(breakable: false, width: 100%, {
     text(weight: "semibold", d.chart.title)
     h(1fr)
     small(d.chart.legend.zip((green, light)).map(((name, colour)) => [#dot(colour) #name]).join[ #h(3mm) ])
     grid(
-      columns: (1fr,) * d.chart.bars.len(), column-gutter: 0.8mm, row-gutter: 1mm, align: bottom + center,
+      columns: (1fr,) * d.chart.bars.len(), rows: (height, auto), column-gutter: 0.8mm, row-gutter: 1mm, align: bottom + center,
       ..d.chart.bars.map(((_, shared, other)) => stack(
-        rect(width: 100%, height: other * 0.022mm, fill: light),
-        rect(width: 100%, height: shared * 0.022mm, fill: green),
+        rect(width: 100%, height: height * other / 1000, fill: light),
+        rect(width: 100%, height: height * shared / 1000, fill: green),
       )),
       ..d.chart.bars.map(((label, _, _)) => text(5.5pt, grey, label)),
     )
   })
 }
 
-#v(1fr)
-// On a full page the flexible space is gone, and the inset keeps the check code clear of the chart.
-#block(breakable: false, width: 100%, inset: (top: 2mm), grid(
+#let payment-and-check = block(breakable: false, width: 100%, grid(
   columns: (1fr, 60mm), column-gutter: 8mm,
   if d.payment != none {
     let words = [*#d.payment.title* \ #lines(d.payment.lines)]
@@ -136,6 +114,74 @@
     [*#title* #text(11pt, green, weight: "semibold", code) \ #small(explanation)]
   },
 ))
+
+#let cells((what, details, quantity, price, amount), note: small) = (
+  { [#what]; if details != "" { h(2mm); note(details) } }, quantity, price, amount,
+)
+#let rows = d.rows.map(cells)
+#let last-item = rows.len() - 1
+#if d.correction != none {
+  let (title, rows: corrections, reasons, effect) = d.correction
+  let wide(body) = (table.cell(colspan: 4, body),)
+  let words = reasons.map(reason => [#reason]) + if effect == "" { () } else { (strong(effect),) }
+  rows.push(wide(text(green, weight: "semibold", title)))
+  // A box keeps the days together if they need a line of their own.
+  rows += corrections.map(cells.with(note: details => box(small(details))))
+  // The heading stays with a single correction.
+  last-item = rows.len() - if corrections.len() > 1 { 1 } else { 2 }
+  if words.len() > 0 { rows.push(wide(words.join(linebreak()))) }
+}
+#for (i, (label, amount)) in d.totals.enumerate() {
+  let weight = if i + 1 == d.totals.len() { "semibold" } else { "regular" }
+  rows.push((table.cell(colspan: 3, text(weight: weight, label)), text(weight: weight, amount)))
+}
+
+// Typst keeps rows on one page only under a cell that spans them, so the table has an empty fifth
+// column for that cell. Its empty last row reserves room on that page for what follows the table.
+#let draw-table(rows, padding, kept-from: none, reserved: 0mm) = table(
+  columns: (1fr, auto, auto, auto, 0mm),
+  align: (left, right, right, right, right),
+  stroke: (x, y) => if x < 4 and y <= rows.len() { (bottom: 0.5pt + light) },
+  inset: (x, _) => if x == 4 { 0mm } else { (left: if x > 0 { 4mm } else { 0mm }, right: 0mm, y: padding) },
+  table.header(..d.header.map(small), []),
+  ..for (i, row) in rows.enumerate() {
+    row
+    if kept-from == none or i < kept-from { ([],) }
+    if i == kept-from { (table.cell(rowspan: rows.len() - i + 1, breakable: false)[],) }
+  },
+  table.cell(colspan: 4, inset: 0mm, block(height: reserved)),
+)
+
+// No page may hold only notes or the check code. The rows move closer together if that saves the
+// second page, and otherwise the last item and the totals go there too.
+#let (padding-min, padding-max) = (1.2mm, 2.2mm)
+#context {
+  let height-of(body) = measure(body, width: page.width - margin.left - margin.right).height
+  let chart-text = height-of(chart(0mm))
+  let bars = if d.chart == none { 0mm } else { bar-min }
+  let gaps = 3 * par.spacing.to-absolute() + 0.5mm // with a reserve for rounding
+  let ending = height-of(remarks) + chart-text + bars + height-of(payment-and-check) + gaps
+  let bottom = page.height - margin.bottom
+  let start = here().position().y + par.spacing.to-absolute()
+  let excess = start + height-of(draw-table(rows, padding-max)) + ending - bottom
+  let padding = padding-max - calc.max(0mm, excess + 0.1mm) / (2 * (rows.len() + 1))
+  if padding < padding-min { padding = padding-max }
+
+  if height-of(draw-table(rows.slice(last-item), padding)) + ending < bottom - margin.top {
+    draw-table(rows, padding, kept-from: last-item, reserved: ending)
+    v(-ending)
+    remarks
+    block(height: 1fr, width: 100%, layout(room => {
+      chart(calc.max(bar-min, calc.min(bar-max, room.height - chart-text)))
+    }))
+  } else { // The office's own texts are too long to share a page with the rest.
+    draw-table(rows, padding)
+    remarks
+    chart(bar-max)
+    v(1fr)
+  }
+  payment-and-check
+}
 
 // A Swiss QR-bill must lie at the lower edge of a sheet, at its full size.
 #if d.payment != none and d.payment.slip != "" {

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any, ClassVar, Literal, NamedTuple
 
 from gridpact.community.billing.bill_lines import BillLines
+from gridpact.community.billing.carbon_note import note_carbon
 from gridpact.community.billing.drafts import MEMBERSHIP_FEE, Kind, Row
 from gridpact.community.billing.facts import BillingFacts
 from gridpact.community.billing.office_rows import OfficeRows
@@ -221,7 +222,8 @@ class Mode(ABC):
         on_readings: Sequence[Message],
     ) -> Sequence[Message]:
         """Return the notes of a document that the community issues, given those on its readings."""
-        return on_readings
+        carbon = note_carbon(self.office, member, days) if kind == "invoice" else None
+        return [carbon, *on_readings] if carbon else on_readings
 
     def draft_seller_bills(
         self,

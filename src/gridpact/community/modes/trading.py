@@ -154,7 +154,8 @@ class Trading(Mode):
         days: Sequence[Day],
         on_readings: Sequence[Message],
     ) -> Sequence[Message]:
-        return [*note_market(self.office, member, kind, rows, days), *on_readings]
+        notes = super().list_notes(member, kind, rows, days, on_readings)
+        return [*note_market(self.office, member, rows, days), *notes]
 
     def inherit_terms(self, first_day: date) -> dict[str, str]:
         present = format_terms(self.office.terms.on(first_day.isoformat()))

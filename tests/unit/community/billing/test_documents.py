@@ -220,7 +220,7 @@ def test_only_an_invoice_of_a_sepa_creditor_uses_the_mandate(kind, changes, mand
     assert writer.write(Member(MEMBER, (), MANDATE), kind, [FEE], (), ()).mandate == mandate
 
 
-@pytest.mark.parametrize(("energy_wh", "cents", "notes"), [(-1, None, 0), (0, None, 0), (1, 3, 2)])
+@pytest.mark.parametrize(("energy_wh", "cents", "notes"), [(-1, None, 0), (0, None, 0), (1, 3, 1)])
 def test_any_billed_energy_is_compared_at_the_prices_of_its_days(energy_wh, cents, notes):
     compared = [
         ComparedEnergy(LAST, 50, Comparison(450_000, 0, 50_000)),
@@ -229,9 +229,7 @@ def test_any_billed_energy_is_compared_at_the_prices_of_its_days(energy_wh, cent
     rows, days = [Row("Energy", energy_wh, 120_000)], (Day(FIRST, 1, 0),)
     document = WRITER.write(Member(MEMBER, ()), "invoice", rows, days, compared)
     assert (document.elsewhere_cents, len(document.notes)) == (cents, notes)
-    assert all(
-        price in note for price, note in zip(("25.00", "45.00"), document.notes, strict=False)
-    )
+    assert all("35.00" in note for note in document.notes)
     assert document.days == (days if energy_wh else ())
 
 

@@ -153,8 +153,7 @@ def test_savings_follow_windows_and_own_prices_also_after_a_correction(tmp_path)
     assert invoice.elsewhere_cents == round(elsewhere)
     parts = {part.prices_micro_per_kwh[::2]: part.energy_wh for part in invoice.compared_parts}
     assert parts == {(290_000, 60_000): 86_000, (450_000, 60_000): 4000, (450_000, 96_000): 4000}
-    assert any(note.startswith("For 86") for note in invoice.notes)
-    assert not any("about" in note for note in invoice.notes)
+    assert f"{(86 * 29 + 8 * 45) / 94:.2f}" in invoice.notes[-1]
     summary = Community(folder).summarize_money("m3")
     assert summary.saving.retail_micro_per_kwh == {240_000, 384_000, 504_000}
 

@@ -117,6 +117,45 @@ def test_long_document_goes_on_with_its_header() -> None:
     assert "Auszahlung" in pages[1].extract_text()  # 30 corrections: the member gets money
 
 
+@pytest.mark.parametrize("language", ["de", "en"])
+@pytest.mark.parametrize("notes", [1, 8])
+def test_every_page_has_an_item_whatever_their_number(language: str, notes: int) -> None:
+    page_counts = set()
+    for count in (*range(1, 13), *range(38, 48)):  # around the ends of the first two pages
+        rows = [(f"Posten {i}", 1000, "kWh", 120_000, SMALL) for i in range(count)]
+        document = replace(INVOICE, lines=lines(*rows), notes=("Text",) * notes, language=language)
+        texts = [page.extract_text() for page in PdfReader(io.BytesIO(write_pdf(document))).pages]
+        items = [text.count("Posten") for text in texts]
+        assert (min(items) > 0, sum(items)) == (True, count)
+        assert document.check_code in texts[-1]
+        page_counts.add(len(texts))
+    assert page_counts == {1, 2, 3}
+
+
+def test_notes_that_are_longer_than_a_page_are_all_printed_on_the_paper() -> None:
+    document = replace(INVOICE, notes=tuple(f"Hinweis {i}" for i in range(90)))
+    pages = PdfReader(io.BytesIO(write_pdf(document))).pages
+    counts = [page.extract_text().count("Hinweis") for page in pages]
+    assert sum(counts) == 90
+    assert max(counts) < 80  # More lines would run over the lower edge.
+
+
+@pytest.mark.parametrize("document", [INVOICE, SELF_BILLED, replace(INVOICE, organiser=COMMUNITY)])
+def test_a_loss_reads_differently_from_a_saving_and_has_no_minus(document: Document) -> None:
+    def state(saved_cents: int, other_cents: int) -> list[list[str]]:
+        changed = replace(
+            document,
+            elsewhere_cents=document.total_cents + document.sign * saved_cents,
+            network_fee_micro_per_kwh=0,
+            other_saved_cents=other_cents,
+        )
+        return page_of(changed, with_payment=False)["sentences"][:2]
+
+    for gain, loss in zip(state(56, 471), state(-56, -471), strict=True):
+        assert gain[1] == loss[1]  # the amount
+        assert gain != loss
+
+
 def test_code_is_what_banks_apps_read() -> None:
     """The eleven lines of EPC069-12, version 002, in ISO 8859-1."""
     content = (

@@ -111,7 +111,7 @@ def test_the_comparison_uses_each_days_price_and_includes_fees(office):
     assert (invoice.elsewhere_cents, invoice.total_cents) == (2700 + 2000, 2400 + 5000)
     assert invoice.saved_cents == -2700
     assert "€27.00" in "".join(page_of(invoice)["sentences"][0])
-    assert "November 2026: Compared with 25.00 ct/kWh" in invoice.notes[1]
+    assert "28.50" in invoice.notes[-1]  # the mean of 32 and 25 cents
 
 
 def test_the_comparison_has_vat_on_both_sides_and_says_so(office):

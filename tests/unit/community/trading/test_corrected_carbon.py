@@ -3,7 +3,7 @@
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.trading_community import day, day_file, found, run
 
-from gridpact.community.billing.market_notes import note_market
+from gridpact.community.billing.carbon_note import note_carbon
 from gridpact.community.invoicing.types import Day
 from gridpact.community.office import Office
 from gridpact.ledger.carbon.corrections import corrected_carbon_key, read_corrected_carbon
@@ -15,7 +15,7 @@ TABLE = (
 
 
 def read_grams(folder, member):
-    """Return a member's location-based and market-based carbon of the first day."""
+    """Return a member's traced and market-based carbon of the first day."""
     carbon = read_corrected_carbon(Office.open(folder).view, member, str(day(1)))
     return carbon.load_ug / 10**6, (carbon.bought_ug + carbon.supplied_ug) / 10**6
 
@@ -35,9 +35,7 @@ def test_a_correction_changes_the_carbon_of_all_consumers_and_can_be_undone(tmp_
     bens = 16 * 300 + 8 * 450
     assert read_grams(folder, "m3") == (bens, bens)
     assert read_grams(folder, "m1") == (bens + 600, bens + 600)
-    notes = note_market(Office.open(folder), "m1", "invoice", [], [Day(day(1), 0, 0)])
-    (figures,) = (note.parameters for note in notes if "location" in note.parameters)
-    assert figures == {"location": 9, "market": 9}
+    assert note_carbon(Office.open(folder), "m1", [Day(day(1), 0, 0)]).parameters == {"mass": 9}
 
     run("community", "import", folder, day_file(tmp_path, day(1)))
     assert read_grams(folder, "m1") == (first, first)

@@ -162,10 +162,10 @@ def test_the_invoices_are_as_previewed_and_verify_offline(folder):
     assert {line.vat.category for line in invoice.lines} == {"S"}
     assert {line.vat.category for line in credit_note.lines} == {"O"}
     text = read_text(folder, invoice)
-    assert "Not charged here, for comparison only: 32 kWh from the grid, about €12.29." in text
+    assert "from your own supplier 32 kWh" in text
     # The terms' 32 and 5 cents bound the net prices, so the comparison adds the same 20 % VAT.
     assert invoice.elsewhere_cents == round(16 * (32 - 5) * 1.2)
-    assert "Green certificates retired for you: 16 kWh of 48 kWh consumed." in text
+    assert "Green certificates retired: 16 kWh of 48 kWh." in text
     assert "CO2 of your consumption" in text
     for document in (invoice, credit_note):
         path = find_pdf(folder, document)

@@ -17,10 +17,12 @@ from itertools import combinations
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing import drafts as billing
-from gridpact.community.billing.market_notes import SAVINGS_NOTE, TRANSFER_NOTE
+from gridpact.community.billing.comparison_note import VAT_IN_COMPARISON
+from gridpact.community.billing.market_notes import SIDE_PAYMENT_NOTE
 from gridpact.community.billing.market_rows import ROW_TEXTS
 from gridpact.community.billing.office_rows import UNTAXED
 from gridpact.community.contracts.seller_invoices import CORRECTED, GIFT, MIXED_PAYMENT
+from gridpact.community.invoicing.labels import EARLIER_SIDE_PAYMENT_ROW
 from gridpact.community.invoicing.tax_rules import choose_text
 from gridpact.community.invoicing.wording import compile_wording, fill_wording
 from gridpact.core.text.formatting import MINUS
@@ -38,6 +40,7 @@ _ROWS = (
     billing.MEMBERSHIP_FEE,
     Message("Organiser's fee"),
     *ROW_TEXTS,
+    EARLIER_SIDE_PAYMENT_ROW,
     Message("Correction of VAT: net amount as invoiced"),
     Message("Correction of VAT: net amount with the right VAT"),
     Message("Correction: energy, difference to the invoiced amount"),
@@ -52,9 +55,9 @@ _ROWS = (
     Message("Energy as a gift under contract {id}", id=_TEXT),
 )
 _SENTENCES = (
-    *billing.VAT_IN_COMPARISON.values(),
+    *VAT_IN_COMPARISON.values(),
     *(billing.SHARED_ROUNDING, CORRECTED, GIFT, MIXED_PAYMENT, UNTAXED),
-    *(SAVINGS_NOTE, TRANSFER_NOTE),
+    SIDE_PAYMENT_NOTE,
     Message("No VAT: contractual penalties and damages are not payment for a supply."),
     Message("Correction: readings or prices of those days were changed later."),
     # Documents of the first layout have a row for each day, and these two notes.
@@ -65,6 +68,16 @@ _SENTENCES = (
         "which can affect every member's share."
     ),
     Message("Energy prices are means, weighted by the energy of each interval."),
+    # The rest is only on documents that are already issued.
+    Message(
+        "The transfer is your share of the joint gain at times when you sold nothing in the "
+        "bargain. At other times, your share is in the price."
+    ),
+    Message(
+        "Savings differ even if the bargain's gains are equal, because a saving compares metered "
+        "energy with the supplier's prices, and a gain compares the joint plan with your best plan "
+        "alone."
+    ),
     Message("These figures use the readings that were known when each day became final."),
     Message("Later corrections and purchases of certificates can change what is retired."),
     Message("CO2 was traced with the readings known when each day became final."),
@@ -74,12 +87,20 @@ _SENTENCES = (
     Message("No interval lacks a value."),
     Message("The market-based figure does not use the series."),
 )
+_QUALIFIED_VALUES = (
+    Message("a mean of {price}", price=_VALUE),
+    Message("about {number}", number=_VALUE),
+)
 _NOTES = (
-    Message("From {day}: {note}", day=_VALUE, note=_TEXT),
-    Message("For {energy}: {note}", energy=_VALUE, note=_TEXT),
     Message("Compared with {price}, which the grid pays for energy fed in.", price=_VALUE),
     Message(
         "Compared with {price} from your own supplier, "
+        "of which {network_fee} for the grid are due here too.",
+        price=_VALUE,
+        network_fee=_VALUE,
+    ),
+    Message(
+        "Compared with {price} from a supplier, "
         "of which {network_fee} for the grid are due here too.",
         price=_VALUE,
         network_fee=_VALUE,
@@ -111,6 +132,22 @@ _NOTES = (
         replaced=_VALUE,
         days=_VALUE,
     ),
+    Message("CO2 of your consumption: {mass} kg traced.", mass=_VALUE),
+    Message("CO2 of your consumption: {mass} kg estimated.", mass=_VALUE),
+    Message(
+        "CO2 of your consumption: {mass} kg traced, {market} kg market-based.",
+        mass=_VALUE,
+        market=_VALUE,
+    ),
+    Message(
+        "CO2 of your consumption: {mass} kg estimated, {market} kg market-based.",
+        mass=_VALUE,
+        market=_VALUE,
+    ),
+    Message("Green certificates retired: {energy} of {total}.", energy=_VALUE, total=_VALUE),
+    # The rest is only on documents that are already issued.
+    Message("From {day}: {note}", day=_VALUE, note=_TEXT),
+    Message("For {energy}: {note}", energy=_VALUE, note=_TEXT),
     Message(
         "Not charged here, for comparison only: {energy} from the grid, about {amount}. "
         "Your own supplier bills this energy.",
@@ -186,7 +223,12 @@ class _DocumentTexts:
             if text == sentence or text.endswith(f" {sentence}"):
                 head = text.removesuffix(sentence).removesuffix(" ")
                 return f"{self.translate_note(head)} {self._sentences[sentence]}".lstrip()
-        return self._match(text, _NOTES, self.translate_note) or text
+        if whole := self._match(text, _NOTES, self.translate_note):
+            return whole
+        # The note on carbon may go on with a sentence on certificates.
+        first, _, second = text.partition(". ")
+        both = [self._match(part, _NOTES, self.translate_note) for part in (f"{first}.", second)]
+        return " ".join(filter(None, both)) if all(both) else text
 
     def _translate_row(self, text: str) -> str:
         if whole := self._match(text, _ROWS, self._translate_row):
@@ -216,6 +258,8 @@ class _DocumentTexts:
     def _convert(self, text: str) -> str | None:
         """Format a value anew. A reading counts only if it gives exactly the original text."""
         source, target = self._source, self._target
+        if qualified := self._match(text, _QUALIFIED_VALUES, str):
+            return qualified
         candidates: list[Decimal | Energy | Money] = []
         if re.search("[0-9]", text) and len(text) < 30:
             whole, _, decimals = (

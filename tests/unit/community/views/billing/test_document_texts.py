@@ -12,7 +12,9 @@ import pytest
 from tests.unit.community.invoicing.test_switzerland import INVOICE
 
 from gridpact.community.billing import (
+    carbon_note,
     carbon_sources,
+    comparison_note,
     market_notes,
     market_rows,
     office_rows,
@@ -52,7 +54,7 @@ def write_document(language, country, currency):
     )
     notes = (
         say("From {day}: {note}", day=date(2027, 1, 5), note=compared)
-        + f" {translator.render(billing.VAT_IN_COMPARISON['self_billed'])}",
+        + f" {translator.render(comparison_note.VAT_IN_COMPARISON['self_billed'])}",
         say(
             "Not paid here, for comparison only: {energy} fed into the grid, about {amount}. "
             "Your own buyer pays for this energy.",
@@ -71,6 +73,21 @@ def write_document(language, country, currency):
             days=DayRange(date(2026, 12, 20), date(2027, 1, 1)),
         ),
         *map(translator.render, GridSources(["No interval lacks a value."], 2976, 1).describe()),
+        say(
+            "Compared with {price} from a supplier, with all charges.",
+            price=say("a mean of {price}", price=price(304_200)),
+        ),
+        say(
+            "CO2 of your consumption: {mass} kg estimated, {market} kg market-based.",
+            mass=Decimal("1234.5"),
+            market=Message("about {number}", number=Decimal("0.6")),
+        )
+        + " "
+        + say(
+            "Green certificates retired: {energy} of {total}.",
+            energy=Energy(1500),
+            total=Energy(1_234_567),
+        ),
         "Ab Mai: neue Preise, 1,5 ct weniger",
     )
     reason = PROFILE.get_vat("small_business", "private", date(2027, 1, 1), language).reason
@@ -105,7 +122,9 @@ def list_wordings(module):
 
 def test_every_wording_of_rows_and_notes_is_known():
 
-    modules = (billing, carbon_sources, market_notes, market_rows, office_rows, shared_rows)
+    modules = (billing, carbon_note, carbon_sources, comparison_note, market_notes)
+    modules += (market_rows, office_rows, shared_rows)
     known = (*document_texts._ROWS, *document_texts._SENTENCES, *document_texts._NOTES)
+    known += document_texts._QUALIFIED_VALUES
     unknown = set().union(*map(list_wordings, modules)) - {message.text for message in known}
     assert unknown == {"Without VAT."}  # only a preview has it

@@ -11,6 +11,7 @@ from msgspec import UNSET
 
 from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.billing.manual_rows import UNKNOWN_ROW
+from gridpact.community.invoicing.factur_x import list_uncoded_notes
 from gridpact.community.invoicing.references import make_reference
 from gridpact.community.invoicing.shown_rows import list_shown_rows
 from gridpact.community.invoicing.types import Adjustment, Document, Line, Vat
@@ -58,6 +59,12 @@ class Sources:
     ) -> Document | None:
         """Return a draft in the form in which it has an entry's hash, if there is one."""
         forms = [draft, *filter(None, [self._apply_pdf(entry, draft)])]
+        # An earlier release may have worded the notes differently.
+        forms += [
+            _copy_notes(pdf, form)
+            for form, pdf in product(forms, self.pdfs)
+            if pdf.number == form.number
+        ]
         forms += [form.drop_figures() for form in forms]
         forms += [replace(form, blinding=UNSET) for form in forms if form.blinding]
         # The lost statements may have settled the arrears, and version 0.3 had no second layout.
@@ -116,6 +123,12 @@ class Sources:
             if total_nano(document) == entry.total_nano:
                 return document
         return None
+
+
+def _copy_notes(pdf: ReceivedPdf, document: Document) -> Document:
+    """Return a document with the notes of its XML, except those that its other fields produce."""
+    derived = list_uncoded_notes(replace(document, notes=()))
+    return replace(document, notes=tuple(note for note in pdf.notes if note not in derived))
 
 
 def _restore_lines(rows: Sequence[Line], draft: Document) -> tuple[Line, ...]:
