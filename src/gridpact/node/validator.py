@@ -22,6 +22,7 @@ from gridpact.node.health.metrics import (
     Metrics,
     OverdueWork,
 )
+from gridpact.node.health.pending_decisions import DecisionLog, read_pending_kinds
 from gridpact.node.health.voting_monitor import VotingMonitor
 from gridpact.node.membership.layout import ENDING
 from gridpact.node.office_copy.exchange import CopyExchange, open_exchange
@@ -193,8 +194,11 @@ class Validator(ABC):
             self._get_peers()[1].ending = (home / ENDING).read_bytes()
         self._copies = open_exchange(home, self._engine, self._get_peers, self._send_frame)
         workers = Eraser(self._name, self._engine, self.purge_log), self._copies, self._stall
+        decisions = DecisionLog(home, lambda: self._engine.application.height)
         self._tasks = [asyncio.create_task(self._voting.run(signer_folder))]
+        self._tasks.append(asyncio.create_task(decisions.run()))
         self._tasks += [asyncio.create_task(worker.run()) for worker in workers if worker]
+        self._metrics.pending = lambda: read_pending_kinds(home)
         if metrics_port:
             self._metrics.start(metrics_host, metrics_port)
 

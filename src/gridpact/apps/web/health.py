@@ -11,6 +11,7 @@ from litestar import Request, Response, get
 from gridpact.apps.web.framework.site import Part
 from gridpact.node.health.conditions import Monitor
 from gridpact.node.health.metrics import Condition
+from gridpact.node.health.pending_decisions import read_pending_kinds
 from gridpact.node.membership.settings import NODE
 from gridpact.node.rpc.messages import NodeState
 from gridpact.node.rpc.node_state import request_node_state
@@ -34,7 +35,10 @@ def read_health(folder: Path) -> tuple[NodeState | None, list[Condition]]:
 
 @get("/health", sync_to_thread=True)
 def report_health(request: Request[Any, Any, Any]) -> Response[dict[str, Any]]:
-    """List the overdue work and, without their texts, a validator's conditions."""
+    """List the overdue work and, without their texts, a validator's conditions.
+
+    With `?strict`, a decision that waits for this validator is a failure too.
+    """
     service: NodeService = request.app.state.node_service
     overdue, conditions = service.list_overdue(), read_health(service.folder)[1]
     is_well = all(item["responsible"] not in _ESSENTIAL for item in overdue)
@@ -42,7 +46,10 @@ def report_health(request: Request[Any, Any, Any]) -> Response[dict[str, Any]]:
     facts: dict[str, Any] = {"ok": is_well, "overdue": overdue}
     if (service.folder / NODE).is_file():
         facts["conditions"] = [item.to_summary() for item in conditions]
-    return Response(facts, status_code=200 if is_well else 503)
+    if "strict" in request.query_params:
+        facts["pending"] = read_pending_kinds(service.folder)
+        facts["ok"] = is_well and not facts["pending"]
+    return Response(facts, status_code=200 if facts["ok"] else 503)
 
 
 def health_route(service: NodeService) -> Part:

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from select import select
 from socketserver import ThreadingMixIn
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from urllib.parse import parse_qs
 from wsgiref.simple_server import WSGIRequestHandler, WSGIServer, make_server
 
 from gridpact.core.errors import StoreError
@@ -131,6 +132,8 @@ class Metrics:
         self._status, self._counts, self._health = status, counts, health
         self.overdue: OverdueWork = list
         self.conditions: Callable[[], Sequence[Condition]] = list
+        self.pending: Callable[[], list[str]] = list
+        """Returns the kinds of the decisions that wait for this validator."""
         self.gauges: Callable[[], Counts] = dict
         """Returns values for `GAUGES`."""
         self._stop: socket.socket | None = None
@@ -151,7 +154,8 @@ class Metrics:
 
         def answer(environ: dict[str, Any], start: Callable[..., Any]) -> Iterable[bytes]:
             if environ.get("PATH_INFO") == "/health":
-                return self._answer_health(start)
+                query = parse_qs(environ.get("QUERY_STRING", ""), keep_blank_values=True)
+                return self._answer_health(start, is_strict="strict" in query)
             if environ.get("PATH_INFO") == "/metrics":
                 body: Iterable[bytes] = metrics_app(environ, start)
                 return body
@@ -189,11 +193,12 @@ class Metrics:
         gauges["has_quorum", ()] = self._health().has_quorum
         return {**gauges, **self.gauges(), **overdue}
 
-    def _answer_health(self, start: Callable[..., Any]) -> Iterable[bytes]:
+    def _answer_health(self, start: Callable[..., Any], *, is_strict: bool) -> Iterable[bytes]:
         health, status = self._health(), self._status(0)
         conditions = self.conditions()
         errors = [str(item.message) for item in conditions if item.level == "error"]
-        is_well = health.is_well and not errors
+        pending = self.pending() if is_strict else []
+        is_well = health.is_well and not errors and not pending
         reasons = [*errors, health.reason] if health.is_well else [health.reason]
         start(
             "200 OK" if is_well else "503 Service Unavailable",
@@ -214,6 +219,8 @@ class Metrics:
                 for item in conditions
             ],
         }
+        if is_strict:
+            facts["pending"] = pending
         return [json.dumps(facts).encode() + b"\n"]
 
 

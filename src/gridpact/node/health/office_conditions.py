@@ -8,13 +8,12 @@ from pathlib import Path
 
 from gridpact.core.text.translation import Message
 from gridpact.ledger.limits.approvals import count_missing_approvals
-from gridpact.ledger.limits.types import get_requests, requests_key
+from gridpact.ledger.limits.types import ApprovalRequest, get_requests, requests_key
 from gridpact.ledger.oversight.confirmations import may_confirm
 from gridpact.ledger.oversight.pending import list_disputed_days
 from gridpact.ledger.oversight.types import Notice, list_due_notices
 from gridpact.ledger.policy.office import get_deputy, has_deputy_taken_over
 from gridpact.ledger.rules.witness import get_witness
-from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.health.metrics import Condition
 from gridpact.node.health.stored_state import StoredState
 from gridpact.node.office_copy.status import read_copy_status
@@ -49,23 +48,22 @@ def _check_copy(home: Path, state: StoredState) -> Iterator[Condition]:
         yield Condition("no-deputy", message, remedy)
 
 
-def _read_time_s(state: StoredState) -> int:
-    store = state.store
-    header_s = store.record(store.height()).time_s if store.height() else 0
-    return compute_market_time_s(state.genesis, time.time(), header_s)
+def read_open_requests(state: StoredState) -> dict[str, ApprovalRequest]:
+    """Return the requests that lack an approval and have no rejection, by names such as `m3-1`."""
+    prefix, now_s = requests_key(""), state.read_time_s()
+    members = (key.removeprefix(prefix) for key in state.keys(prefix))
+    return {
+        f"{member}-{request.number}": request
+        for member in members
+        for request in get_requests(state, member).requests
+        if now_s < request.expires_s
+        and not request.rejections
+        and count_missing_approvals(state.genesis, state, request) > 0
+    }
 
 
 def _check_approvals(state: StoredState) -> Iterator[Condition]:
-    store, prefix = state.store, requests_key("")
-    now_s = _read_time_s(state)
-    count = sum(
-        now_s < request.expires_s
-        and not request.rejections
-        and count_missing_approvals(state.genesis, state, request) > 0
-        for key in store.keys_with_prefix(prefix)
-        for request in get_requests(state, key.removeprefix(prefix)).requests
-    )
-    if count:
+    if count := len(read_open_requests(state)):
         message = Message(
             "{count} booking waits for a partner's approval.",
             "{count} bookings wait for a partner's approval.",
@@ -77,9 +75,14 @@ def _check_approvals(state: StoredState) -> Iterator[Condition]:
         yield Condition("approval-waiting", message, remedy)
 
 
+def read_disputed_days(state: StoredState) -> list[str]:
+    """Return the days whose readings wait for a correction or for a partner's acceptance."""
+    return list_disputed_days(state, state.read_irregular_checks()) if get_witness(state) else []
+
+
 def check_readings(state: StoredState) -> Iterator[Condition]:
     """Yield a condition if readings differ, or if slots were settled with unconfirmed ones."""
-    if get_witness(state) and (days := list_disputed_days(state, state.read_irregular_checks())):
+    if days := read_disputed_days(state):
         message = Message(
             "The readings of {count} day differ from the witness's files, or were settled without "
             "its confirmation.",
@@ -98,7 +101,7 @@ def check_readings(state: StoredState) -> Iterator[Condition]:
 
 def read_due_notices(state: StoredState) -> list[Notice]:
     """Return the notices that wait for a partner now, oldest first."""
-    now_s, markets = _read_time_s(state), state.genesis.markets
+    now_s, markets = state.read_time_s(), state.genesis.markets
     return [notice for item in markets for notice in list_due_notices(state, item.market, now_s)]
 
 

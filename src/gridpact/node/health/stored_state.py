@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import cast
 
 from msgspec.structs import replace
@@ -9,6 +10,7 @@ from msgspec.structs import replace
 from gridpact.core.codec import Wire, WireType, decode, encode
 from gridpact.ledger.days.checks import CHECK, NO_CHECK, MemberCheck
 from gridpact.ledger.rules.witness import get_witness
+from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.storage.store import LedgerStore
 
 
@@ -29,6 +31,12 @@ class StoredState:
     def keys(self, prefix: str) -> list[str]:
         """Return the keys that start with a prefix, sorted."""
         return self.store.keys_with_prefix(prefix)
+
+    def read_time_s(self) -> int:
+        """Return the market time, which also advances while the ledger is idle."""
+        store = self.store
+        header_s = store.record(store.height()).time_s if store.height() else 0
+        return compute_market_time_s(self.genesis, time.time(), header_s)
 
     def read_irregular_checks(self) -> dict[str, MemberCheck]:
         """Return the checks by key, except for the present witness's plain confirmations."""
