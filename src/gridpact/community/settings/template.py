@@ -15,8 +15,8 @@ wait_for_final_values = true  # false: also bill provisional values (L3) and a m
 close_automatically = false   # true: `gridpact serve` bills a period without findings by itself
 {vat}
 notes = []               # sentences on every document, in quotation marks
-# grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, for a comparison on the pages of
-                         # `gridpact serve`: electricity suppliers print theirs on the bill
+# grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, to estimate members' carbon:
+                         # electricity suppliers print theirs on the bill
 
 {prices}
 [sender]                 # {sender}

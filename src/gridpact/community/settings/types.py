@@ -94,7 +94,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     acknowledged: tuple[Literal["retail_without_vat", "supplier_duties"], ...] = ()
     """Codes of lasting warnings that you have dealt with, which then become notes."""
     grid_co2_g_per_kwh: Annotated[float, Meta(ge=0, le=CO2_MAX)] | None = None
-    """CO2 of a kWh from the grid, for comparison in the web app; by default the term `carbon`."""
+    """CO2 of a kWh from the grid, to estimate untraced carbon; by default the term `carbon`."""
     tariffs: dict[str, Cents | Steps] = {}
     """Prices of shared energy by the tariff that the member table names."""
     time_of_day: Annotated[dict[TimePriceKey, TimePrice], Meta(max_length=TIME_PRICES_MAX)] = {}

@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
 from contextlib import AbstractContextManager, nullcontext
 from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot
+from gridpact.apps.web.data.period_saving import PeriodSaving, sum_ledger_saving, sum_office_saving
 from gridpact.apps.web.framework.request_context import RequestContext
 from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.member.prices import read_charges, read_slot_charges
 from gridpact.community.billing.carbon_sources import GridSources, read_grid_sources
+from gridpact.community.billing.member_carbon import Footprint, compute_footprint
 from gridpact.community.office import INTERVAL_S
 from gridpact.community.views.energy.types import Slot, SlotQuality, Totals, add_totals
-from gridpact.community.views.summary.types import Saving
 from gridpact.core.model import Side
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
-from gridpact.ledger.rules.fuel_history import fuel_key, get_fuel
 from gridpact.operations.view import LedgerView
 
 LIVE_SLOTS = 2
@@ -67,30 +66,15 @@ class PeriodView(NamedTuple):
     """Number of a day's slots, or of a longer period's days, whose readings may still change."""
     is_seller: bool
     """Whether the key figures describe the member's feed-in rather than the consumption."""
-    grid_co2_ug: int
-    """CO2 that the energy sold or bought would have caused from the grid; 0 if it is not shown."""
+    footprint: Footprint | None
     grid_sources: GridSources
     """The source of the grid's intensity in the traced carbon."""
-    saving: Saving | None
-    """The saving after fees if the period has invoices, or else before; None without an office."""
-    uninvoiced: Saving | None
-    """The saving before fees on the days that a saving after fees leaves out, if there are any."""
+    saving: PeriodSaving | None
+    """None if the saving is known only on the office's server."""
     price_micro_per_kwh: int | None
     """The mean price of energy from neighbours, with VAT and the network fee."""
     sale_price_micro_per_kwh: int | None
     """The mean price that the member received from neighbours, without VAT."""
-    latest_year: tuple[int, Saving] | None
-    """For a year in a community, the result of `MoneyView.sum_latest_year`."""
-    is_corrected: bool
-    """Whether the days differ from the period's documents, on which the saving rests."""
-
-
-class _Savings(NamedTuple):
-    shown: Saving | None = None
-    uninvoiced: Saving | None = None
-    whole: Saving | None = None
-    """The saving of all days, which gives their mean price."""
-    is_corrected: bool = False
 
 
 class _Prices(NamedTuple):
@@ -141,7 +125,7 @@ class EnergyReader:
             return None
         day = self._settled[1]
         totals = self._history.sum_member(self._member, day, day)
-        saving = self._read_savings(Period("day", day), {day: totals}).whole
+        saving = self._read_saving(Period("day", day), {day: totals})
         return _split(totals, day, SECONDS_PER_HOUR, self._compute_prices(totals, day, saving))
 
     def read_period(self, length: Length, day: date | None) -> PeriodView | None:
@@ -168,29 +152,15 @@ class EnergyReader:
         earlier, later = period.find_neighbours(self._span)
         only_feeds_in = totals.export_wh > 0 and not (totals.import_wh or totals.own_solar_wh)
         is_seller = totals.sold_wh > totals.bought_wh or only_feeds_in
-        co2_ug = totals.sold_grid_co2_ug if is_seller else totals.grid_co2_ug
-        with self._read_ledger() as view:
-            # The comparison names only the grid's carbon, as if the neighbours' energy had none.
-            if co2_ug and self._may_include_fuel(view, days, is_seller=is_seller):
-                co2_ug = 0
-            traced = [day.isoformat() for day, own in days.items() if own.traced_wh]
-            sources = read_grid_sources(view, view.genesis.markets[0].market, self._member, traced)
-        saving, uninvoiced, whole, is_corrected = self._read_savings(period, days)
-        latest_year = None
-        if saving and days and length == "year":
-            money = context.community.read().money
-            latest_year = money.sum_latest_year(self._member, period.day.year)
+        saving = self._read_saving(period, days)
         return PeriodView(
-            *(period, totals, plot, earlier, later, is_divided, estimated, is_seller, co2_ug),
-            sources,
+            *(period, totals, plot, earlier, later, is_divided, estimated, is_seller),
+            *self._read_carbon(days),
             saving,
-            uninvoiced,
-            *self._compute_prices(totals, max(days, default=period.day), whole),
-            latest_year,
-            is_corrected,
+            *self._compute_prices(totals, max(days, default=period.day), saving),
         )
 
-    def _compute_prices(self, totals: Totals, day: date, saving: Saving | None) -> _Prices:
+    def _compute_prices(self, totals: Totals, day: date, saving: PeriodSaving | None) -> _Prices:
         """Return the mean prices. A saving knows the charges as they were invoiced."""
 
         def add_charges(side: Side, amount_nano: int, energy_wh: int) -> int | None:
@@ -199,7 +169,7 @@ class EnergyReader:
             return read_charges(self._context, day, side).add(amount_nano // energy_wh)
 
         sale = add_charges(Side.OFFER, totals.earned_nano - totals.transfer_nano, totals.sold_wh)
-        if saving:
+        if saving and saving.comparison:
             return _Prices(saving.price_micro_per_kwh, sale)
         if self._context.folder.lacks_office:
             is_known = totals.bought_wh and not totals.uncompared_days
@@ -216,34 +186,29 @@ class EnergyReader:
         purchase = add_charges(Side.BID, slot.price_micro_per_kwh)
         return _Prices(purchase, add_charges(Side.OFFER, slot.sale_price_micro_per_kwh))
 
-    def _read_savings(self, period: Period, days: dict[date, Totals]) -> _Savings:
-        if self._context.folder.community is None:
-            return _Savings()
-        money = self._context.community.read().money
-        invoiced = money.sum_saving(self._member, period.first, period.last)
-        others = {
-            day: totals
-            for day, totals in days.items()
-            if not any(first <= day <= last for first, last in invoiced.periods)
-        }
-        estimate = money.estimate_saving(self._member, others)
-        if not invoiced.periods:
-            return _Savings(estimate, whole=estimate)
-        billed = {day: totals for day, totals in days.items() if day not in others}
-        is_corrected = money.is_corrected(self._member, billed)
-        whole = money.estimate_saving(self._member, days) if is_corrected else invoiced + estimate
-        return _Savings(invoiced, estimate if estimate.cents else None, whole, is_corrected)
+    def _read_saving(self, period: Period, days: dict[date, Totals]) -> PeriodSaving | None:
+        folder = self._context.folder
+        if folder.community is None:
+            totals = add_totals(days.values())
+            return sum_ledger_saving(totals, is_simulated=not folder.lacks_office)
+        snapshot = folder.community.read()
+        return sum_office_saving(snapshot, self._member, period.first, period.last, days)
+
+    def _read_carbon(self, days: dict[date, Totals]) -> tuple[Footprint | None, GridSources]:
+        community = self._context.folder.community
+        factor = community.read().office.settings.grid_co2_mg_per_kwh if community else None
+        energies = [(day, own.bought_wh, own.grid_import_wh) for day, own in days.items()]
+        with self._read_ledger() as view:
+            footprint = compute_footprint(view, self._member, energies, factor)
+            traced = footprint.traced_days if footprint else []
+            market = view.genesis.markets[0].market
+            return footprint, read_grid_sources(view, market, self._member, traced)
 
     def _read_ledger(self) -> AbstractContextManager[LedgerView]:
         folder = self._context.folder
         if folder.community is None:
             return folder.read_ledger()
         return nullcontext(folder.community.read().office.view)
-
-    def _may_include_fuel(self, view: LedgerView, days: Iterable[date], *, is_seller: bool) -> bool:
-        """Return whether the energy that the member sold or bought may be from a fuel."""
-        plants = [self._member] if is_seller else view.list_names(fuel_key(""))
-        return any(get_fuel(view, plant, day.isoformat()) for day in days for plant in plants)
 
 
 def _split(totals: Totals, day: date, length_s: int, prices: _Prices) -> Split:

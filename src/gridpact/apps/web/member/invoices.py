@@ -14,6 +14,7 @@ from stdnum import iban
 from stdnum.ch import esr
 
 from gridpact.apps.web.credentials.accounts import Role
+from gridpact.apps.web.data.period_saving import sum_invoiced_penalties, sum_penalties
 from gridpact.apps.web.framework.rendering import download, render
 from gridpact.apps.web.framework.request_context import (
     RequestContext,
@@ -50,7 +51,7 @@ from gridpact.community.views.governance.anchoring import (
 )
 from gridpact.community.views.members.meters import list_meters
 from gridpact.community.views.snapshot import Snapshot
-from gridpact.community.views.summary.documents import explain_saving
+from gridpact.community.views.summary.documents import explain_saving, round_cents
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.kernel.proofs import ProofError
@@ -104,6 +105,9 @@ def list_invoices(request: WebRequest) -> Response[str]:
     rows, snapshot = list_rows(context), context.community.read()
     person = require_person(context)
     shares, dues = read_shares(context.folder.path).get(person.id), snapshot.list_dues(person.id)
+    history = context.folder.history
+    accrual = snapshot.money.sum_accrual(history.list_days, context.member)
+    accrued = accrual and history.sum_member(context.member, accrual.first_day, accrual.last_day)
     return render(
         request,
         "member/invoices.html",
@@ -115,7 +119,9 @@ def list_invoices(request: WebRequest) -> Response[str]:
         rows=rows,
         summary=snapshot.money.summarize(context.member),
         sums=sum_open_amounts(snapshot, context.member),
-        accrual=snapshot.money.sum_accrual(context.folder.history.list_days, context.member),
+        penalty_cents=sum_invoiced_penalties(snapshot, context.member),
+        accrual=accrual,
+        accrued_penalty_cents=round_cents(accrued.penalty_nano) if accrued else 0,
         booked_until=snapshot.booked_until,
     )
 
@@ -140,6 +146,7 @@ def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
         invoice=details,
         plot=chart and draw_document(context.translator, document, ", ".join(chart["legend"])),
         saving=saving,
+        penalty_cents=sum_penalties(document),
         saving_rows=explain_saving(document, saving) if saving else [],
         period_saving=snapshot.money.sum_saving(
             context.member, document.first_day, document.last_day

@@ -19,9 +19,6 @@ from gridpact.core.model import BillLine, LineKind, SlotState, SlotTariff
 from gridpact.core.units import money_nano
 from gridpact.ledger.billing.line_details import parse_supplier_price
 from gridpact.ledger.billing.lines import sum_transfers_nano
-from gridpact.ledger.carbon.corrections import read_corrected_carbon
-from gridpact.ledger.carbon.days import get_carbon_day
-from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.own_prices import get_own_tariff
 from gridpact.ledger.rules.terms import get_terms_on, is_real_market
@@ -32,6 +29,13 @@ if TYPE_CHECKING:
     from gridpact.community.views.energy.day_table import DayTable, MemberResult
 
 _GRID = (LineKind.GRID_IMPORT, LineKind.GRID_EXPORT)
+_PENALTIES = (
+    LineKind.DAMAGES,
+    LineKind.FINE,
+    LineKind.FINE_SHARE,
+    LineKind.LOST_DEPOSIT,
+    LineKind.COMPENSATION,
+)
 
 
 class OfficeTerms(NamedTuple):
@@ -67,10 +71,6 @@ def compute_totals(
     office: OfficeTerms | None,
 ) -> dict[str, Totals]:
     """Return each member's totals; `table` is None for a day that is shared by a key."""
-    has_carbon = source.market.carbon is not None and table is not None
-    mg_per_kwh = office.settings.grid_co2_mg_per_kwh if office else None
-    if mg_per_kwh is None:
-        mg_per_kwh = _read_grid_mg_per_kwh(source)
     is_real = is_real_market(source.view, source.market.market)
     standing = _find_standing_tariff(source) if is_real and table is not None else None
     # The comparison prices of a day that is shared by a key are not on the ledger.
@@ -80,7 +80,6 @@ def compute_totals(
         bought_wh, sold_wh, paid_nano, earned_nano = sum_exchanges(lines)
         grid_nano = [sum(line.amount_nano for line in lines if line.kind == kind) for kind in _GRID]
         balance_nano = sum(line.amount_nano for line in lines)
-        statement = read_corrected_carbon(source.view, member, source.day) if has_carbon else None
         saved_nano = network_fee_nano = 0
         if office is not None:
             saved_nano = _compute_gain_nano(lines, office, member)
@@ -100,15 +99,12 @@ def compute_totals(
             grid_earned_nano=grid_nano[1],
             fees_nano=earned_nano - paid_nano + sum(grid_nano) - balance_nano,
             saved_nano=saved_nano,
-            grid_co2_ug=bought_wh * mg_per_kwh,
-            sold_grid_co2_ug=sold_wh * mg_per_kwh,
-            traced_wh=statement.load_wh if statement else 0,
-            traced_co2_ug=statement.load_ug if statement else 0,
             days=1,
             estimated_days=int(is_estimated),
             network_fee_nano=network_fee_nano,
             uncompared_days=int(not is_compared),
             transfer_nano=sum_transfers_nano(lines),
+            penalty_nano=-sum(line.amount_nano for line in lines if line.kind in _PENALTIES),
         )
         if office is not None:
             with suppress(InputError, KeyError):  # Without the tax rate, no saving is claimed.
@@ -160,15 +156,8 @@ def describe_terms(office: OfficeTerms | None, day: date) -> str:
     except InputError:
         return "no tax rate"
     taxes = settings.vat, settings.general_profile
-    terms = comparison, taxes, settings.grid_co2_mg_per_kwh, settings.time_zone
+    terms = comparison, taxes, settings.time_zone
     return sha256(repr(terms).encode()).hex()
-
-
-def _read_grid_mg_per_kwh(source: DaySource) -> int:
-    # A move to another market leaves the old terms behind, but keeps the days' records.
-    if record := get_carbon_day(source.view, source.market.market, source.day):
-        return record.grid_mg_per_kwh
-    return get_grid_mg_per_kwh(source.view, source.market, source.day)
 
 
 def _compute_gain_nano(lines: Iterable[BillLine], office: OfficeTerms, member: str) -> int:

@@ -32,14 +32,6 @@ class Totals(Struct, frozen=True, gc=False):
     """Network and handling fees, penalties and premiums; + = the member pays."""
     saved_nano: int = 0
     """Gain against the retail price and the feed-in tariff. An office's pages use `MoneyView`."""
-    grid_co2_ug: int = 0
-    """CO2 that `bought_wh` would have caused if drawn from the grid; 0 if the factor is unknown."""
-    sold_grid_co2_ug: int = 0
-    """The same comparison for `sold_wh`."""
-    traced_wh: int = 0
-    """Consumption for which the ledger has a carbon statement."""
-    traced_co2_ug: int = 0
-    """Location-based CO2 of `traced_wh`."""
     days: int = 0
     """Number of summed days, counted once for each member."""
     estimated_days: int = 0
@@ -61,6 +53,8 @@ class Totals(Struct, frozen=True, gc=False):
     """Number of days without a known saving and network fee, because only the office has them."""
     transfer_nano: int = 0
     """The part of `earned_nano` that is no sale: a bargain's transfers in slots without one."""
+    penalty_nano: int = 0
+    """The part of `fees_nano` that is damages, fines and lost deposits, less those received."""
 
     @property
     def grid_import_wh(self) -> int:

@@ -67,7 +67,6 @@ def test_totals_match_the_invoices_after_a_correction(office, open_folder):
             day: (t.bought_wh + t.sold_wh, t.grid_import_wh + t.grid_export_wh)
             for day, t in days.items()
         }
-    assert totals["m1"].grid_co2_ug == 200_000 * totals["m1"].bought_wh
     check_slots(history, DAYS)
 
 

@@ -59,7 +59,6 @@ def test_a_corrected_day_is_the_same_unbilled_invoiced_and_ended(folder, open_fo
         )
         assert round(totals.balance_nano / NANO_PER_CENT) == net_cents
     assert corrected["m3"].fees_nano > 0  # the premium for certificates
-    assert corrected["m1"].traced_wh == 48_000
 
     end_days(Office.open(folder), unlock(folder / KEY), date(2028, 1, 1))
     assert day(30) not in Office.open(folder).open_days()

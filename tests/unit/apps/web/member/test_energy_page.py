@@ -36,10 +36,8 @@ def client(folder, tmp_path_factory):
 def test_the_last_day_has_its_split_savings_and_carbon(client):
     text = words_of(client.get("/me"))
     assert "You used on 1 December 2026 24.0 kWh 33% local" in text
-    assert "You saved €1.20 before fees From neighbours 33% CO₂ if from grid 1.6 kg" in text
-    assert "1.6 kg for 8.0 kWh bought" in text
+    assert "You saved €1.20 before fees From neighbours 33% Your CO₂ 3.2 kg estimated" in text
     assert "Neighbours 8.0 kWh Grid 16.0 kWh" in text
-    assert "a comparison, not a saving" in text
     assert "Your trading" not in text
 
 
@@ -61,7 +59,7 @@ def test_the_best_time_is_when_neighbours_have_power(client):
         ),
         ("period=month&day=2026-11-03", "November 2026", "€36.00 after", None, "2026-12-01"),
         # December has readings, but no invoice yet.
-        ("period=year", "2026", "€36.00 November 2026, after", None, None),
+        ("period=year", "2026", "€37.20 partly before", None, None),
     ],
 )
 def test_a_period_sums_its_days_and_links_to_its_neighbours(
@@ -94,7 +92,7 @@ def test_a_producer_sees_its_feed_in_and_no_other_member(client):
     page = client.get("/me")
     switch_member(client, "m1")
     assert "You saved €0.16 before fees To neighbours 50%" in words_of(page)
-    assert "CO₂ of sales, if from grid 1.6 kg for 8.0 kWh sold" in words_of(page)
+    assert "CO₂" not in words_of(page)  # The plant consumes nothing.
     assert "Best time" not in page.text
     assert "Ada" not in page.text
 

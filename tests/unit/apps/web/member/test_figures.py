@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import date
 from random import Random
 
+import lxml.html
 import pytest
 from msgspec import UNSET
 from pypdf import PdfReader
@@ -20,6 +21,7 @@ from tests.support.trading_community import day, found, run
 from tests.support.trading_invoices import (
     TABLE,
     find_pdf,
+    invoice_november,
     list_documents,
     trade,
     write_day,
@@ -29,9 +31,12 @@ from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact.apps.web.member.prices import Charges
 from gridpact.community.invoicing.labels import summarize
+from gridpact.community.office import Office
 from gridpact.community.views.snapshot import CommunitySource
 from gridpact.community.views.summary.documents import explain_saving
+from gridpact.core.model.certificates import DailyUse
 from gridpact.core.text.translation import Translator
+from gridpact.ledger.certificates.keys import use_key
 
 MONTH, YEAR = (f"/me?period={length}&day=2026-11-30" for length in ("month", "year"))
 DAY = "/me?day=2026-11-30"
@@ -93,6 +98,26 @@ def test_every_page_has_the_figures_of_the_invoice(folder, member, count):
     assert missing == []
 
 
+def test_the_market_based_carbon_is_that_of_the_retired_certificates(tmp_path):
+    folder = invoice_november(tmp_path, "--carbon", 200)
+    view = Office.open(folder).view
+    uses = [view.get(use_key("m1", str(day(number))), DailyUse) for number in (29, 30)]
+    uncovered_wh = sum(sum(use.used_wh) - sum(use.retired_wh) for use in uses)
+    with browse(folder) as client:
+        page = lxml.html.fromstring(client.get(MONTH).text)
+    assert (
+        f"{uncovered_wh * 200 / 1e6:.1f} kg"
+        in page.get_element_by_id("market-based").text_content()
+    )
+
+
+def test_no_carbon_is_shown_without_a_factor(tmp_path):
+    office = new_office(tmp_path)
+    take(office, day_file(tmp_path, date(2026, 11, 3)))
+    with browse(office.folder) as client:
+        assert " kg" not in words_of(client.get("/me"))
+
+
 def test_the_rows_of_a_saving_add_up_to_what_its_document_states(folder):
     money = CommunitySource(folder).read().money
     for document, count in zip(list_documents(folder, "m1"), (3, 2), strict=True):
@@ -116,13 +141,13 @@ def test_january_shows_the_saving_of_last_year(tmp_path):
     invoice, _ = close_period(office, "2025-12")
     saving = Translator("en").format_cents(invoice.saved_cents)
     with browse(office.folder, today=invoice.issued) as client:
-        for path in ("/me?period=year", "/me/statements"):
-            assert f"2025: {saving} (December 2025, " in words_of(client.get(path))
+        assert f"2025: {saving} (December 2025, " in words_of(client.get("/me/statements"))
         # The price is 12 cents with VAT and 5 for the grid, both before and after invoicing.
         for when in days:
             assert words_of(client.get(f"/me?day={when}")).count("19.4 ct/kWh") == 2
     with clicking(office.folder, today=invoice.issued) as client:
-        assert f"2025 {saving} December 2025, " in words_of(client.get("/office/members/m1"))
+        assert f"2025 {saving} after fees" in words_of(client.get("/office/members/m1?year=2025"))
+        assert "2026 €1.01 before fees" in words_of(client.get("/office/members/m1"))
 
 
 def test_corrected_readings_weight_the_price_and_the_network_fee(tmp_path):

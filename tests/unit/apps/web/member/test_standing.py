@@ -1,8 +1,10 @@
 """A seller that fails to deliver, from commands alone: its standing, invoices and corrections."""
 
 import json
+import re
 import shutil
 
+import lxml.html
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.sepa_office import configure
@@ -16,11 +18,12 @@ from tests.support.trading_invoices import (
 from tests.support.two_seats import found_stepped_consortium
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.member.member_client import browse, switch_member
-from tests.unit.apps.web.office_client import words_of
+from tests.unit.apps.web.office_client import clicking, words_of
 
 from gridpact.apps.web.credentials.accounts import Role
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.core.text.translation import Translator
 from gridpact.node.privacy.export import export_participant
 from gridpact.node.signer.keyfile import unlock
 
@@ -99,6 +102,38 @@ def test_the_standing_shows_what_is_invoiced_and_a_correction_refunds_it(default
         assert abs(first.total_cents + refund.total_cents + standing["total_nano"] / CENT) <= 1
         run("verify", find_pdf(folder, refund), "--root", refund.check_code)
     assert "audit ok" in run("audit", folder / LEDGER)
+
+
+def test_the_saving_counts_and_names_the_penalties_before_and_after_invoicing(defaulted, tmp_path):
+    folder = shutil.copytree(defaulted, tmp_path / "c")
+    penalty_cents = round(-read_standings(folder)["m2"]["total_nano"] / CENT)
+    month, office_page = "/me?period=month&day=2026-11-30", "/office/members/m2"
+    format_cents = Translator("en").format_cents
+
+    def check(client, path, saved_cents):
+        page = client.get(path)
+        row = lxml.html.fromstring(page.text).get_element_by_id("penalties")
+        assert row[-1].text == format_cents(-penalty_cents)
+        assert format_cents(abs(saved_cents + penalty_cents)) in row.text_content()
+        label = "(lost|loss)" if saved_cents < 0 else "saved"
+        assert re.search(f"(?i){label}[^€]{{0,20}}{format_cents(abs(saved_cents))}", words_of(page))
+
+    with browse(folder, "m2") as client:
+        served = client.app.state.site.folder
+        days = served.history.list_days("m2", day(1), day(30))
+        energy_cents = served.community.read().money.estimate_saving("m2", days).cents
+        check(client, month, energy_cents - penalty_cents)
+        assert format_cents(penalty_cents) in words_of(client.get("/me/invoices"))
+    run("community", "close", folder, "2026-11")
+    saved_cents = json.loads(run("community", "money", folder, "m2", "--json"))["saved_cents"]
+    assert saved_cents == pytest.approx(energy_cents - penalty_cents, abs=2)
+    (statement,) = list_statements(folder, "m2")
+    with browse(folder, "m2") as client:
+        for path in (month, month.replace("month", "year"), "/me/invoices"):
+            check(client, path, saved_cents)
+        check(client, f"/me/invoices/{statement.number}", -penalty_cents)
+    with clicking(folder) as client:
+        check(client, office_page, saved_cents)
 
 
 def test_members_see_only_their_own_standing_and_the_office_sees_all(defaulted):

@@ -12,6 +12,7 @@ from litestar import Response, get, route
 from litestar.params import FromPath
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
+from gridpact.apps.web.data.period_saving import sum_office_saving
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
 from gridpact.apps.web.member.supplier_form import handle_supplier_form
@@ -47,7 +48,8 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
     office, member, accounts = snapshot.office, person.member, context.site.accounts
     standing = read_standings(snapshot, context.now)[member_id]
     finances = read_finances(snapshot, context.today)
-    months = sum_by_month(context.folder.history.list_days(member_id, date.min, date.max))
+    history = context.folder.history
+    months = sum_by_month(history.list_days(member_id, date.min, date.max))
     records = finances.records
     own_records = replace(
         records,
@@ -63,6 +65,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
     chosen = {str(year): year for year in years}.get(request.query_params.get("year", ""))
     year = chosen or max(used_years, default=context.today.year)
     months = {month: totals for month, totals in sorted(months.items()) if month.year == year}
+    span = date(year, 1, 1), date(year, 12, 31)
     describe = partial(_describe_fields, currency=office.settings.currency)
     return render(
         request,
@@ -80,8 +83,8 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         years=years,
         months=months,
         total=add_totals(months.values()),
-        summary=snapshot.money.summarize(member_id, date(year, 1, 1), date(year, 12, 31)),
-        latest_year=snapshot.money.sum_latest_year(member_id, year),
+        summary=snapshot.money.summarize(member_id, *span),
+        saving=sum_office_saving(snapshot, member_id, *span, history.list_days(member_id, *span)),
         chart=_draw_months(context.translator, year, months) if months else None,
         statement=compute_account_statements(own_records, year).get(member_id),
         name_row=partial(name_row, kinds=_KINDS),

@@ -214,7 +214,7 @@ GRID_CO2 = Field(
     "grid_co2_g_per_kwh",
     Message("CO₂ of electricity from the grid"),
     Number(0, CO2_MAX, 1, "g/kWh", required=False),
-    Message("Optional, for comparison. Suppliers print it on their bills."),
+    Message("Optional, to estimate members' CO₂. Suppliers print it on their bills."),
 )
 MAIL = (
     Field(
