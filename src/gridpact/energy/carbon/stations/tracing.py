@@ -97,6 +97,8 @@ class StationCarbon:
     """The slots that stay empty for each cause, shape (T,)."""
     estimated: dict[str, BoolArray]
     """The traced slots in which each metered station had no reading, shape (T,)."""
+    consumed_w: FloatArray
+    """Metered or estimated consumption behind each station, shape (T, S); 0 in an empty slot."""
 
 
 def trace_stations(
@@ -159,7 +161,8 @@ class _RegionTracer:
         self._empty: dict[Cause, BoolArray] = {}
         self._incoming = np.full((count, len(self._stations)), np.nan)
         self._street = self._incoming.copy()
-        self._estimated_w = self._consumed_w = 0.0
+        self._consumed_w = np.zeros_like(self._incoming)
+        self._estimated_w = 0.0
         self._misfits = np.zeros((len(region.islands), 2), dtype=np.int64)
         """Each island's slots with an impossible remainder: as metered, and with the other sign."""
         plants = [s for s in region.stations if s.is_solar_plant and s.name in meters.stations_w]
@@ -192,7 +195,7 @@ class _RegionTracer:
                 solar_w[:, members] = estimate.solar_w
             self._trace(slots[rows], flow, load_w[rows], generated_w[rows], solar_w[rows])
             self._estimated_w += float(estimated_w[rows].sum())
-            self._consumed_w += float(load_w[rows].sum())
+            self._consumed_w[slots[rows]] = load_w[rows]
 
     def check_import_signs(self) -> None:
         """Reject an import that fits far better with the other sign.
@@ -225,6 +228,7 @@ class _RegionTracer:
                     estimated[station.name] = gaps
         incoming = self._incoming[:, columns]
         imported = G_PER_KWH * by_island[:, self._island[columns]]
+        total_w = float(self._consumed_w.sum())
         return StationCarbon(
             stations=tuple(self._stations[i] for i in columns),
             starts_s=self._meters.starts_s,
@@ -234,9 +238,10 @@ class _RegionTracer:
             street=self._street[:, columns],
             imported=np.where(np.isnan(incoming), np.nan, imported),
             metered=frozenset(self._meters.stations_w),
-            estimated_share=self._estimated_w / self._consumed_w if self._consumed_w else 0.0,
+            estimated_share=self._estimated_w / total_w if total_w else 0.0,
             empty=self._empty,
             estimated=estimated,
+            consumed_w=self._consumed_w[:, columns],
         )
 
     def _reject(self, cause: Cause, island: int, slots: IntArray) -> None:

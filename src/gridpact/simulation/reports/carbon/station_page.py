@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 from urllib.parse import quote
@@ -59,7 +60,7 @@ def write_station_page(folder: Path, result: StationCarbon, *, has_files: bool) 
         tag(
             "header",
             tag("h1", TITLE),
-            tag("p", f"{describe_period(result)}. {NATIONAL_WARNING}", class_="lead"),
+            tag("p", describe_period(result), class_="lead"),
             _list_facts(result),
         ),
         tag(
@@ -68,7 +69,11 @@ def write_station_page(folder: Path, result: StationCarbon, *, has_files: bool) 
             tag(
                 "section",
                 tag("h2", "Intensity over time"),
-                tag("p", f"The power that reaches the stations, beside the import.{step}"),
+                tag(
+                    "p",
+                    "The power that reaches the stations, beside the import. In the mean, each "
+                    f"station counts by its consumption.{step}",
+                ),
                 plot(figure, "stations"),
             ),
             tag(
@@ -80,7 +85,7 @@ def write_station_page(folder: Path, result: StationCarbon, *, has_files: bool) 
             if gaps
             else Html(),
         ),
-        tag("footer", "Traced by gridpact from direct emissions. All means are means over time."),
+        tag("footer", f"Traced by gridpact from direct emissions. {NATIONAL_WARNING}"),
     )
     with replace_output(folder, "carbon page", is_served=True) as aside:
         write_atomically(aside / PAGE, document(TITLE, body, [figure], "stations.css").encode())
@@ -88,18 +93,12 @@ def write_station_page(folder: Path, result: StationCarbon, *, has_files: bool) 
 
 
 def _list_facts(result: StationCarbon) -> Html:
-    means = average(result.incoming)
     slots = len(result.starts_s)
     metered = sum(station.name in result.metered for station in result.stations)
-    spread = f"from {np.nanmin(means):.0f} to {np.nanmax(means):.0f}"
     return fact_list(
         [
-            ("At the stations", f"{np.nanmean(means):.0f} g/kWh", spread),
-            (
-                "Import",
-                f"{np.nanmean(average(result.imported)):.0f} g/kWh",
-                "from the grid above",
-            ),
+            ("In the streets", _format_mean(result, result.street), "weighted by consumption"),
+            ("Import", _format_mean(result, result.imported), "with the same weights"),
             (
                 "Estimated consumption",
                 f"{100 * result.estimated_share:.0f} %",
@@ -112,6 +111,21 @@ def _list_facts(result: StationCarbon) -> Html:
             ),
         ]
     )
+
+
+def _format_mean(result: StationCarbon, g_per_kwh: FloatArray) -> str:
+    """Write the mean intensity of all stations and slots, weighted by their consumption."""
+    grams = float(_weigh(g_per_kwh, result.consumed_w))
+    return "-" if math.isnan(grams) else f"{grams:.0f} g/kWh"
+
+
+def _weigh(g_per_kwh: FloatArray, consumed_w: FloatArray, axis: int | None = None) -> FloatArray:
+    """Return the weighted mean of the known intensities; NaN where nothing was consumed."""
+    total_w = consumed_w.sum(axis=axis, where=~np.isnan(g_per_kwh))
+    means: FloatArray = np.nansum(g_per_kwh * consumed_w, axis=axis) / np.where(
+        total_w, total_w, np.nan
+    )
+    return means
 
 
 def _read_wall_clock_s(result: StationCarbon) -> IntArray:
@@ -133,24 +147,32 @@ def _draw_overview(result: StationCarbon) -> tuple[Figure, str]:
         [
             average(result.imported, axis=1),
             np.fmax.reduce(result.incoming, axis=1),
-            average(result.incoming, axis=1),
+            _weigh(result.incoming, result.consumed_w, axis=1),
             np.fmin.reduce(result.incoming, axis=1),
         ]
     )
-    # Slots are drawn in UTC, because local time repeats an hour in autumn.
-    starts_s, axis_title, step = result.starts_s, "Time (UTC)", ""
-    if len(starts_s) > SLOTS_DRAWN_MAX:
-        days = _read_wall_clock_s(result) // SECONDS_PER_DAY
-        table = _average_by(days, table)
-        starts_s = np.unique(days) * SECONDS_PER_DAY
-        axis_title = "Day"
-        step = " Each step is the mean of a day."
-    times = [text.replace("T", " ") for text in np.datetime_as_string(starts_s.astype("M8[s]"))]
+    wall_s = _read_wall_clock_s(result)
+    if len(wall_s) > SLOTS_DRAWN_MAX:
+        midnights_s = wall_s - wall_s % SECONDS_PER_DAY
+        return _draw_steps(midnights_s, table, "Day"), " Each step is the mean of a day."
+    figure = _draw_steps(wall_s, table, f"Local time ({result.zone})")
+    is_repeated = len(np.unique(wall_s)) < len(wall_s)
+    step = " The hour that the clocks repeat shows the mean of both." if is_repeated else ""
+    # Local time is ambiguous in that hour, so the CSV is in UTC like the stations' files.
+    return replace(figure, csv=_draw_steps(result.starts_s, table, "").csv), step
+
+
+def _draw_steps(starts_s: IntArray, table: FloatArray, axis_title: str) -> Figure:
+    """Plot the mean of the rows that have the same start."""
+    moments = np.unique(starts_s).astype("M8[s]")
+    times = [text.replace("T", " ") for text in np.datetime_as_string(moments)]
     names = ["Import", "Highest station", "Mean station", "Lowest station"]
-    colours = ("grid", "offer", "bid", "trade")
     return intensity_figure(
-        timeline_at(times, axis_title), names, table.round(), colours=colours
-    ), step
+        timeline_at(times, axis_title),
+        names,
+        _average_by(starts_s, table).round(),
+        colours=("grid", "offer", "bid", "trade"),
+    )
 
 
 def _render_stations(result: StationCarbon, *, has_files: bool) -> Html:
@@ -196,7 +218,7 @@ def _render_stations(result: StationCarbon, *, has_files: bool) -> Html:
         tag("span", "incoming", class_="key own"),
         " beside the ",
         tag("span", "import", class_="key import"),
-        f", from 0 to {top:.0f} g/kWh.",
+        f", from 0 to {top:.0f} g/kWh. The numbers are means over time.",
         " A station's name leads to its file." if has_files else "",
     )
     return tag(

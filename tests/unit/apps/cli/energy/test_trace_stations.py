@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -26,6 +27,7 @@ from tests.unit.apps.cli.small_run import call
 import gridpact
 from gridpact.energy.carbon.stations import tracing
 
+EXAMPLE = Path(__file__).parents[5] / "examples" / "grid-operator"
 CONSTANT = ("--factor", "import=0.4")
 WINDY = SLOTS[1][1]
 """The meters of a slot in which anger has 267 g/kWh."""
@@ -95,6 +97,31 @@ def test_the_terminal_names_each_gap_and_the_page_lists_each_station(folder):
         assert all(f"2024-06-03 13:{minute}" in text for minute in ("00", "15", "30"))
     assert '<a href="stations/b-anger.csv">&lt;b&gt;Anger</a>' in page
     assert page.count('<td class="curve"><svg') == 3
+
+
+def read_curves(folder):
+    page = (folder / "public/carbon.html").read_text(encoding="utf-8")
+    data = json.loads(re.search(r'id="page-data">(.*?)</script>', page)[1])
+    curves = data["figures"]["carbon-intensity"]["data"]
+    return page, {curve["name"]: dict(zip(curve["x"], curve["y"], strict=True)) for curve in curves}
+
+
+def test_the_page_weights_its_means_by_consumption(folder):
+    write_meters(folder, [WINDY, (900, 0, 0, 300, 0), (1800, 0, 0, 600, 0)])
+    trace(folder, *CONSTANT, "--plot", "public")
+    page, curves = read_curves(folder)
+    # In the first slot, 450 kW have 267 g/kWh, 150 kW have none, and 300 kW have 380.
+    assert next(iter(curves["Mean station"].values())) == 260
+    assert f"{(900 * 260 + 2700 * 400) / 3600:.0f} g/kWh" in page
+
+
+def test_the_page_draws_a_gap_at_its_local_time_when_the_clocks_go_back(tmp_path):
+    shutil.copytree(EXAMPLE, tmp_path, dirs_exist_ok=True)
+    trace(tmp_path, "--imports", "imports.csv", "--plot", "public")
+    page, curves = read_curves(tmp_path)
+    gaps = [time[11:16] for time, grams in curves["Import"].items() if grams is None]
+    assert gaps == ["09:00", "09:15", "14:15"]
+    assert "2026-10-25 09:00 to 09:30" in page
 
 
 def test_a_gap_is_not_copied_from_an_earlier_day(folder):
