@@ -12,7 +12,7 @@ from gridpact.apps.sites.folder import open_site
 from gridpact.apps.web.market.turn import read_turn
 from gridpact.community.members.directory import read_people
 from gridpact.lab.demo_village.presets import PAPERS
-from gridpact.lab.demo_village.village import match_households
+from gridpact.lab.demo_village.village import FIRST_TRADING_DAY, match_households
 from gridpact.node.rpc.messages import PeerStatus
 
 
@@ -53,7 +53,22 @@ def test_a_visitor_can_read_about_the_paper_and_move_into_a_suggested_home(site,
         assert client.get(link, follow_redirects=False).status_code == 200
         assert re.findall(r'formaction="([^"]*)"', page) == paths
         assert re.findall(r' action="(/homes/[^"]*)"', client.get("/demo").text) == paths
-        assert client.post(paths[0]).url.path == "/me"
+        seller, buyer = (client.post(path) for path in paths)
+    assert (seller.url.path, seller.url.params["side"]) == ("/me/trading", "sell")
+    assert (buyer.status_code, buyer.url.params["open"]) == (200, "positions")
+
+
+def test_a_home_opens_on_the_last_final_day_only_if_it_is_suggested(site, village, monkeypatch):
+    homes = PAPERS["SUN23"].suggested_homes
+    monkeypatch.setitem(PAPERS, "WANG24", replace(PAPERS["WANG24"], suggested_homes=homes))
+    vars(site.folder).pop("paper", None)
+    members = {home.number: person.id for person, home in match_households(read_people(village))}
+    with connect(site) as client:
+        suggested, other = (
+            client.post(f"/homes/{members[number]}", follow_redirects=False).headers["location"]
+            for number in (19, 14)
+        )
+    assert (suggested, other) == (f"/me?day={FIRST_TRADING_DAY}#period", "/me")
 
 
 def test_both_stages_lead_even_at_night_and_a_card_without_data_gives_way(site):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date, timedelta
 from typing import NamedTuple
 
 from gridpact.apps.web.data.folder import MarketFolder
@@ -52,4 +53,16 @@ def suggest_homes(folder: MarketFolder) -> list[tuple[Home, Message]]:
         return []
     homes = {home.number: home for home in list_homes(folder)}
     roles = folder.paper.suggested_homes
-    return [(homes[number], role) for number, role in roles.items() if number in homes]
+    return [(homes[number], role.label) for number, role in roles.items() if number in homes]
+
+
+def find_landing_page(folder: MarketFolder, home: Home) -> str:
+    """Return the page that shows a suggested home's role; empty for any other home."""
+    if folder.paper is None or home.number not in folder.paper.suggested_homes:
+        return ""
+    with folder.read_ledger() as view:
+        unfinished = view.list_plans(view.genesis.markets[0])
+    if not unfinished:
+        return ""
+    final = date.fromisoformat(unfinished[0].day.day) - timedelta(days=1)
+    return folder.paper.suggested_homes[home.number].page.format(final=final)

@@ -13,7 +13,7 @@ from litestar.params import FromPath
 
 from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.data.folder import MarketFolder
-from gridpact.apps.web.demo.homes import Home, list_homes, suggest_homes
+from gridpact.apps.web.demo.homes import Home, find_landing_page, list_homes, suggest_homes
 from gridpact.apps.web.framework.problems import describe_rejection
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context
@@ -63,7 +63,8 @@ def take_role(request: WebRequest, role: FromPath[str]) -> Response[Any]:
 def take_over(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     """Sign a guest in as one of the simulated households."""
     home = _find_home(request, name)
-    return _sign_in(request, home.label, Role.MEMBER, home.member)
+    page = find_landing_page(get_context(request).folder, home)
+    return _sign_in(request, home.label, Role.MEMBER, home.member, page)
 
 
 @get(
@@ -92,9 +93,11 @@ def _find_home(request: WebRequest, name: str) -> Home:
     raise NotFoundException
 
 
-def _sign_in(request: WebRequest, name: str, role: Role, member: str) -> Response[Any]:
+def _sign_in(
+    request: WebRequest, name: str, role: Role, member: str, page: str = ""
+) -> Response[Any]:
     # Each guest has an account of its own, so that one who sets a password locks nobody out.
     accounts = get_context(request).site.accounts
     return start_session(
-        request, accounts.guest(f"{name} (guest {token_hex(3)})", role, member), ""
+        request, accounts.guest(f"{name} (guest {token_hex(3)})", role, member), page
     )

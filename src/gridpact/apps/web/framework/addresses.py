@@ -25,4 +25,4 @@ def own_path(address: str) -> str:
     """
     # Browsers read `//` and `/\` as the start of another host. Quoting disarms tabs and newlines.
     is_own = address[:1] == "/" and address[:2] != "//" and "\\" not in unquote(address)
-    return quote(address, safe="/?=&%-._~") if is_own else "/"
+    return quote(address, safe="/?=&#%-._~") if is_own else "/"

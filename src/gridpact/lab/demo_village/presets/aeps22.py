@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from gridpact.core.text.translation import Message
-from gridpact.lab.demo_village.presets.preset import BATTERY, Preset
+from gridpact.lab.demo_village.presets.preset import BATTERY, HomeRole, Preset
 
 AEPS22 = Preset(
     paper="AEPS22",
     author="Wang Dong et al.",
     title="Trusted autonomous electricity trading between microgrids with green attributes",
     sentence=Message(
-        "Microgrids bargain for their cheapest joint plan, and transfers give each the same gain."
+        "Microgrids bargain for their cheapest joint plan, and side payments give each the same "
+        "gain."
     ),
     watch=(
         Message("Together, the four microgrids pay less than alone."),
@@ -18,8 +19,8 @@ AEPS22 = Preset(
         Message("One delegate solves each plan, and the others check and sign it (SDBFT)."),
     ),
     suggested_homes={
-        3: Message("Seller with a big battery"),
-        19: Message("Buyer with a generator"),
+        3: HomeRole(Message("Seller with a big battery"), "/me/schedule#schedule"),
+        19: HomeRole(Message("Buyer with a generator"), "/me/schedule#schedule"),
     },
     cards=("costs", "solver", "moved", "prices", "trades", "figures"),
     market="microgrid",

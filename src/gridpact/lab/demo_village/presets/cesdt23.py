@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.text.translation import Message
-from gridpact.lab.demo_village.presets.preset import BATTERY, Preset
+from gridpact.lab.demo_village.presets.preset import BATTERY, HomeRole, Preset
 
 CESDT23 = Preset(
     paper="CESDT23",
@@ -18,7 +18,10 @@ CESDT23 = Preset(
         Message("Grid power is expensive from 17:00 to 21:00."),
         Message("Cars that charge on spare power lower the grid's peak."),
     ),
-    suggested_homes={65: Message("Seller with a battery"), 47: Message("Buyer with a car")},
+    suggested_homes={
+        65: HomeRole(Message("Seller with a battery"), "/me/schedule#battery-modes"),
+        47: HomeRole(Message("Spare power for a car"), "/me/schedule#spare"),
+    },
     cards=("suggestion", "peak", "requests", "moved", "cars", "figures"),
     market="requests",
     terms={"clearing": "7min", "time_of_day": "17:00-21:00 retail=42"},

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.lab.demo_village.village import FIRST_TRADING_DAY
 
@@ -16,6 +16,14 @@ if TYPE_CHECKING:
 
 BATTERY = {"battery": {"capacity_kwh": 15, "power_kw": 5}}
 """The standing instruction of a home with an ordinary battery."""
+
+
+class HomeRole(NamedTuple):
+    """The part that a suggested home plays in a demo."""
+
+    label: Message
+    page: str
+    """Address of the member's page that shows this part. `{final}` is the last final day."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -34,8 +42,8 @@ class Preset:
     """Three things to watch on the first screen."""
     cards: Sequence[str] = ()
     """The market page's cards, the leading one first; empty for those of any community."""
-    suggested_homes: Mapping[int, Message] = field(default_factory=dict)
-    """Two homes for a guest to move into, each with its role in a few words."""
+    suggested_homes: Mapping[int, HomeRole] = field(default_factory=dict)
+    """The homes that a guest is invited to move into."""
     market: str = "auction"
     terms: Mapping[str, str] = field(default_factory=dict)
     first_day: date = FIRST_TRADING_DAY

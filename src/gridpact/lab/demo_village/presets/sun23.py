@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.text.translation import Message
-from gridpact.lab.demo_village.presets.preset import Preset
+from gridpact.lab.demo_village.presets.preset import HomeRole, Preset
 
 SUN23 = Preset(
     paper="SUN23",
@@ -21,8 +21,8 @@ SUN23 = Preset(
     ),
     cards=("cables", "chains", "carbon", "streets"),
     suggested_homes={
-        19: Message("Lives near the station"),
-        47: Message("Lives near a solar roof"),
+        19: HomeRole(Message("Lives near the station"), "/me?day={final}#period"),
+        47: HomeRole(Message("Lives near a solar roof"), "/me?day={final}#period"),
     },
     engine="improved-pbft",
     parent_engine="ea-dpos",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from gridpact.core.text.translation import Message
 from gridpact.lab.demo_village.fuel_plants import FuelPlant
-from gridpact.lab.demo_village.presets.preset import Preset
+from gridpact.lab.demo_village.presets.preset import HomeRole, Preset
 
 WANG24 = Preset(
     paper="WANG24",
@@ -21,7 +21,10 @@ WANG24 = Preset(
         Message("The delegates with the most points take turns to propose."),
     ),
     cards=("crossing", "turn", "stages", "prices", "trades"),
-    suggested_homes={14: Message("Seller in both stages"), 19: Message("Buyer in stage 2")},
+    suggested_homes={
+        14: HomeRole(Message("Seller and its sales"), "/me/trading?side=sell"),
+        19: HomeRole(Message("Buyer and its bids"), "/me/contracts"),
+    },
     engine="score-dpos",
     voting="delegates",
     instructions={

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from gridpact.core.text.translation import Message
 from gridpact.lab.demo_village.fuel_plants import FuelPlant
-from gridpact.lab.demo_village.presets.preset import Preset
+from gridpact.lab.demo_village.presets.preset import HomeRole, Preset
 from gridpact.lab.demo_village.village import FIRST_TRADING_DAY
 
 _SELLER = {"sell_allowances_above": 4, "contract_percent": 80}
@@ -36,7 +36,12 @@ XIONG23 = Preset(
         Message("The validator that this owner backs loses votes."),
         Message("Buyers of power from gas need more carbon allowances."),
     ),
-    suggested_homes={3: Message("Seller whose plant failed"), 18: Message("Buyer of gas power")},
+    suggested_homes={
+        3: HomeRole(
+            Message("Seller whose plant failed"), f"/me/standing?period={FIRST_TRADING_DAY:%Y-%m}"
+        ),
+        18: HomeRole(Message("Buyer that needs allowances"), "/me/allowances"),
+    },
     cards=("defaults", "allowances", "election", "prices", "trades", "figures"),
     market="bilateral",
     # Sellers earn points on this day, so that they have some to lose on the next.
