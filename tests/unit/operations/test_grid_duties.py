@@ -81,7 +81,9 @@ def test_a_member_sees_its_limits_and_the_energy_that_was_not_shared(sunny):
         assert beyond in words_of(client.get(f"/me/grid?day={FIRST}"))
         assert beyond in words_of(client.get(f"/me?day={FIRST}"))
         assert client.get("/me/grid?day=2027-01-01").status_code == 404
-        assert 'class="cable congested" d="M' in client.get("/").text.partition("<footer")[0]
+        drawn = client.get("/").text.partition("<footer")[0]
+        assert 'class="cable voltage" d="M' in drawn
+        assert "cable congested" not in drawn
         switch_member(client, "m1")
         assert "no limit on this day" in words_of(client.get("/me/grid"))
 
@@ -93,7 +95,7 @@ def test_congestion_of_fewer_than_five_connections_is_not_public(tmp_path):
     run("community", "advance", folder, FIRST)
     assert read_limit_wh(folder, "m1") is not None
     with browse(folder, today=FIRST) as client:
-        assert "congested" not in client.get("/").text
+        assert 'id="congestion"' not in client.get("/").text
 
 
 @pytest.mark.parametrize("fault", ["no model", "error"])

@@ -115,7 +115,8 @@ def _write_lead(state: MarketState, context: RequestContext, gate: Gate | None) 
 
 def _find_gate(state: MarketState, context: RequestContext) -> Gate | None:
     folder, now_s, market = context.folder, int(context.now.timestamp()), state.market
-    if market.mechanism == "sharing":
+    # A demo that leads with the carbon's flow is not about trading.
+    if market.mechanism == "sharing" or (folder.paper and "cables" in folder.paper.cards):
         return None
     times_s, period_s = list[int](), market.slot_length_s
     if folder.simulation is not None:

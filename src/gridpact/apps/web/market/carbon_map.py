@@ -8,14 +8,14 @@ from __future__ import annotations
 import math
 from bisect import bisect
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import NamedTuple
 
 from gridpact.apps.web.market.grid import Grid, GridSlot
 from gridpact.apps.web.market.intensity import MG_PER_G
-from gridpact.apps.web.market.map.canvas import Label, write_path
+from gridpact.apps.web.market.map.canvas import TEXT, Label, write_path
 from gridpact.apps.web.market.map.drawing import POWER_MIN_W, Flow, Marker, list_arrows
 from gridpact.apps.web.market.map.plan import Plan, draw_plan
 from gridpact.community.views.energy.types import Slot
@@ -57,6 +57,8 @@ class CarbonMap:
     """Intensity of the power between the station and the operator's grid, in either direction."""
     station: float
     """Intensity at the station's busbar, where that power mixes with the streets' feed-in."""
+    marked: Collection[str]
+    """The members whose homes are ringed and labelled."""
     drawings: dict[Translator, dict[str, Drawing]] = field(default_factory=dict)
     levels = LEVELS_G_PER_KWH
 
@@ -96,6 +98,10 @@ class CarbonMap:
             place(plan.feeder.end, translator.gettext("Operator's grid"), self.feeder),
             place(plan.station, translator.gettext("Station"), self.station),
         ]
+        rings = [plan.sites[member].centre for member in self.marked]
+        canvas.occupy(rings, 28 + 28j, TEXT)
+        for member, centre in zip(self.marked, rings, strict=True):
+            labels.append(canvas.place(centre, (homes[member].name,), "suggested"))
         for street, grams in self.sum_streets().items():
             residents = [member for member in self.members if homes[member].street == street]
             largest = max(residents, key=lambda member: self.members[member].load_wh)
@@ -109,7 +115,11 @@ class CarbonMap:
 
 
 def trace_map(
-    view: StoreView, state: GridSlot, day: str, readings: Mapping[str, Slot]
+    view: StoreView,
+    state: GridSlot,
+    day: str,
+    readings: Mapping[str, Slot],
+    marked: Collection[str] = (),
 ) -> CarbonMap | None:
     """Trace a slot as the ledger's carbon duty will; None if its power flow is unknown."""
     # Few pages need the tracing, which is slow to import.
@@ -142,7 +152,8 @@ def trace_map(
     feeder = station if state.flow.export_w > 0 else imports[0] / MG_PER_G
     branches = (G_PER_KG * trace.branch_t_per_mwh[0]).tolist()
     parts = dict(zip(members, traced.members, strict=True))
-    return CarbonMap(grid, slot, state.flow, parts, branches, feeder, station)
+    marked = [member for member in marked if member in grid.buses]
+    return CarbonMap(grid, slot, state.flow, parts, branches, feeder, station, marked)
 
 
 @lru_cache(maxsize=1)

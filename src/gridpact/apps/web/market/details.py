@@ -8,6 +8,7 @@ from datetime import date, timedelta
 from typing import TypeVar, cast
 
 from gridpact.apps.web.data.folder import MarketFolder
+from gridpact.apps.web.demo.homes import suggest_homes
 from gridpact.apps.web.market.allowance_needs import AllowanceNeeds, read_allowance_needs
 from gridpact.apps.web.market.auction import Auction
 from gridpact.apps.web.market.bargain import Bargain, read_bargain
@@ -124,8 +125,9 @@ class DetailsReader:
             return None
         shown = day.localize(grid.slot.start_s).date()  # At midnight, it is the day before.
         readings = self._folder.history.read_members_slots(shown)[grid.slot.start_s]
+        marked = [home.member for home, _ in suggest_homes(self._folder)]
         with self._folder.read_ledger() as view:
-            return trace_map(view, grid, shown.isoformat(), readings)
+            return trace_map(view, grid, shown.isoformat(), readings, marked)
 
     def _read_bargain(self, name: str, slot: Exchange, names: Mapping[str, str]) -> Bargain | None:
         def read() -> Bargain | None:

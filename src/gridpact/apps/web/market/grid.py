@@ -84,10 +84,19 @@ class Grid:
             for frame, size in FRAMES.items()
         }
 
-    def solve(self, public: Slot | None, members: Mapping[str, Slot]) -> GridSlot:
-        """Return the grid's state, given a slot's public sums and the members' own readings."""
+    def solve(
+        self,
+        public: Slot | None,
+        members: Mapping[str, Slot],
+        fuels: Mapping[str, str] | None = None,
+    ) -> GridSlot:
+        """Return the grid's state, given a slot's published totals and the members' readings.
+
+        Args:
+            fuels: the fuel of each member whose plant burns one. Sums by street do not show it.
+        """
         if self.by_home:
-            powers = self._list_homes(members)
+            powers = self._list_homes(members, fuels or {})
         else:
             powers = sum_streets(public, members, self._streets)
         flow = self._solve_flow(powers.loads_w) if powers.loads_w else None
@@ -109,12 +118,15 @@ class Grid:
                 names |= set(ways.branch_ids(min(filter(None, paths))))
         return {indices[name] for name in names & indices.keys()}
 
-    def _list_homes(self, members: Mapping[str, Slot]) -> Powers:
+    def _list_homes(self, members: Mapping[str, Slot], fuels: Mapping[str, str]) -> Powers:
         loads_w = {
             member: (compute_power_w(slot.import_wh, slot), compute_power_w(slot.export_wh, slot))
             for member, slot in members.items()
         }
-        places = [Place(self.homes[m].name, [m], *loads_w.get(m, (0, 0))) for m in self.buses]
+        places = [
+            Place(self.homes[m].name, [m], *loads_w.get(m, (0, 0)), fuels.get(m, ""))
+            for m in self.buses
+        ]
         return Powers(places, dict(loads_w))
 
     def _solve_flow(self, loads_w: Mapping[str, tuple[float, float]]) -> Flow | None:

@@ -27,7 +27,7 @@ from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.grid_limits import Congestion
+from gridpact.ledger.rules.grid_limits import Cause, Congestion
 from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
 
 
@@ -48,7 +48,9 @@ class MapCard(NamedTuple):
     busiest_cable: str
     congestion: list[CongestedSpan]
     congested_cables: dict[str, str]
-    """SVG path of the cables that limit connections, by frame."""
+    """SVG path of the cables that would be overloaded, by frame."""
+    voltage_cables: dict[str, str]
+    """SVG path of the cables that lead to a bus with a voltage limit, by frame."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,11 +155,8 @@ def _order_cards(names: Sequence[str]) -> list[str]:
 
 def _choose_heights(cards: Sequence[str], details: Details) -> dict[str, int]:
     """Return the height of each card's chart on a community's page."""
-    own = details.list_cards()
-    heights = dict.fromkeys([*cards, *own], charts.SMALL)
+    heights = dict.fromkeys([*cards, *details.list_cards()], charts.SMALL)
     heights |= dict.fromkeys(cards[:1], charts.LARGE if cards[1:] else charts.MEDIUM)
-    if details.streets and len(own) % 2 == 0:  # The streets come last, in rows of two cards.
-        heights[own[-2]] = min(max(charts.SMALL, details.streets.height - 50), charts.MEDIUM)
     return heights | {"curves": charts.SMALL + 20, "carbon": charts.SMALL}
 
 
@@ -185,7 +184,7 @@ def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -
     label = Message("Shared") if import_wh else Message("Traded")
     energy = translator.format_fraction(day.shared_wh, 1000, 0 if day.shared_wh >= 100_000 else 1)
     if not has_sum:
-        add(label, "\N{EN DASH}", "", Message("No public sum"))
+        add(label, "\N{EN DASH}", "", Message("No published total"))
     elif import_wh:
         percent = translator.format_percent(day.shared_wh, import_wh)
         add(label, energy, "kWh", Message("{percent} of demand", percent=percent))
@@ -309,9 +308,15 @@ def _draw_map(state: GridSlot, congestion: list[Congestion], context: RequestCon
             parts.append(translator.gettext("Members take {taken}", taken=taken))
     percent = flow.busiest_cable_percent if flow and state.grid.by_home else None
     busiest = "" if percent is None else format_loading(translator, percent)
-    branches = state.grid.find_branches(congestion)
-    cables = {
-        frame: "".join(write_path(c.points) for c in plan.cables if c.branch in branches)
-        for frame, plan in state.grid.plans.items()
-    }
-    return MapCard(drawings, " · ".join(parts), busiest, merge_spans(congestion, now), cables)
+
+    def trace_cables(items: Sequence[Congestion]) -> dict[str, str]:
+        branches = state.grid.find_branches(items)
+        return {
+            frame: "".join(write_path(c.points) for c in plan.cables if c.branch in branches)
+            for frame, plan in state.grid.plans.items()
+        }
+
+    overloads = trace_cables([item for item in congestion if item.cause != Cause.VOLTAGE])
+    voltages = trace_cables([item for item in congestion if item.cause == Cause.VOLTAGE])
+    spans = merge_spans(congestion, now)
+    return MapCard(drawings, " · ".join(parts), busiest, spans, overloads, voltages)

@@ -36,6 +36,7 @@ from gridpact.ledger.carbon.factors import get_grid_mg_per_kwh
 from gridpact.ledger.carbon.intensities import get_intensities
 from gridpact.ledger.days.types import midnight_s
 from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.fuel_history import get_fuel
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.grid_limits import Congestion
 from gridpact.ledger.rules.keys import CLOCK, metering_key
@@ -341,7 +342,13 @@ class MarketReader:
         shown = self._grid_slot
         if shown is None or shown.slot is None or shown.slot.start_s != slot.start_s:
             members = self._folder.history.read_members_slots(day)[slot.start_s]
-            self._grid_slot = grid.solve(slot, members)
+            with self._folder.read_ledger() as view:
+                fuels = {
+                    member: fuel.technology
+                    for member in members
+                    if (fuel := get_fuel(view, member, day.isoformat()))
+                }
+            self._grid_slot = grid.solve(slot, members, fuels)
         return self._grid_slot
 
     def _load_grid(self, homes: Mapping[str, Home]) -> Grid | None:

@@ -1,4 +1,4 @@
-"""The carbon of a final day on its way from the plants and the public grid to each street."""
+"""The carbon intensity of the power that each street drew on a final day."""
 
 from __future__ import annotations
 
@@ -20,27 +20,15 @@ from gridpact.core.model import CarbonLine, CarbonStatement, MemberCarbon, SlotC
 from gridpact.ledger.rules.keys import carbon_key, slot_carbon_key
 from gridpact.operations.view import StoreView
 
-PUBLIC_STEP_G, PUBLIC_STEP_PERCENT = 10, 5
+PUBLIC_STEP_G = 10
 """Precision of a real community's figures, from which the map's sums cannot usefully be taken."""
-ROW_PX, RIBBON_PX, SOURCE_GAP_PX = 46, 22, 20
 
 
 class Street(NamedTuple):
-    """The mix that a street drew. Its energy would reveal the slots that the map hides."""
+    """The intensity that a street drew. Its energy would reveal the slots that the map hides."""
 
     name: str
     g_per_kwh: int
-    local_percent: int
-    """Share that came from members' plants."""
-
-
-class Ribbon(NamedTuple):
-    """A band of the flow diagram from a source to a street, in pixels from the top."""
-
-    style: str
-    source_y: float
-    street_y: float
-    width: float
 
 
 class StreetCarbon(NamedTuple):
@@ -48,32 +36,9 @@ class StreetCarbon(NamedTuple):
 
     day: date
     streets: Sequence[Street]
-    plants_g_per_kwh: int | None
-    """Mean factor of the power that members drew from their plants; None if they drew none."""
-    grid_g_per_kwh: int | None
+    grid_g_per_kwh: int
+    """The public grid's intensity at the times at which the members drew power."""
     sources: GridSources
-
-    @property
-    def height(self) -> int:
-        """Height of the flow diagram, in pixels."""
-        return ROW_PX * len(self.streets)
-
-    def list_ribbons(self) -> list[Ribbon]:
-        """Lay out the flow diagram. Streets are equally wide, so that small ones show their mix."""
-        count = len(self.streets)
-        source_y = (self.height - RIBBON_PX * count - SOURCE_GAP_PX) / 2
-        streets_y = [ROW_PX * (row + 0.5) - RIBBON_PX / 2 for row in range(count)]
-        local = [street.local_percent / 100 for street in self.streets]
-        ribbons = []
-        for style, shares in (("community", local), ("grid", [1 - share for share in local])):
-            for row, share in enumerate(shares):
-                if width := RIBBON_PX * share:
-                    pixels = (round(value, 1) for value in (source_y, streets_y[row], width))
-                    ribbons.append(Ribbon(style, *pixels))
-                source_y += width
-                streets_y[row] += width
-            source_y += SOURCE_GAP_PX
-        return ribbons
 
 
 def read_street_carbon(
@@ -91,56 +56,42 @@ def read_street_carbon(
     if not any(streets.values()) or not (is_complete or has_anonymous_fuels(fuels, sellers)):
         return None
     local_wh: dict[str, float] = defaultdict(float)
-    # The energy that members drew from each source, by the source's factor in mg/kWh.
-    from_plants: dict[int, float] = defaultdict(float)
-    from_grid: dict[int, float] = defaultdict(float)
+    # The energy that members drew, by the grid's factor in mg/kWh at that time.
+    drawn_wh: dict[int, int] = defaultdict(int)
     for member in statements:
         for document in view.store.documents(carbon_key(member, name)):
             line = decode(CarbonLine, document.data)
             slot = view.get(slot_carbon_key(market, line.slot_start_s), SlotCarbon)
             if slot is None or not line.physical.load_wh:
                 continue
-            share = compute_local_share(line.physical, slot, has_fuel=bool(fuels))
+            share = _estimate_local_share(line.physical, slot, has_fuel=bool(fuels))
             local_wh[member] += share * line.physical.load_wh
-            from_plants[_compute_plants_mg_per_kwh(slot)] += share * line.physical.load_wh
-            from_grid[slot.import_mg_per_kwh] += (1 - share) * line.physical.load_wh
+            drawn_wh[slot.import_mg_per_kwh] += line.physical.load_wh
     rows = sum_street_carbon(statements, streets, local_wh, is_complete=is_complete)
-    if not any(row.name for row in rows):
+    if not drawn_wh or not any(row.name for row in rows):
         return None
-    step_g = 1 if is_complete else PUBLIC_STEP_G
+    # A fixed factor says nothing about anybody's energy.
+    step_g = 1 if is_complete or len(drawn_wh) == 1 else PUBLIC_STEP_G
+    grid_ug = sum(factor * energy_wh for factor, energy_wh in drawn_wh.items())
+    grid_g_per_kwh = _round_to(grid_ug / sum(drawn_wh.values()) / MG_PER_G, step_g)
     sources = read_grid_sources(view, market, next(iter(statements)), [name])
-    return StreetCarbon(
-        day, rows, _average_g(from_plants, step_g), _average_g(from_grid, step_g), sources
-    )
+    return StreetCarbon(day, rows, grid_g_per_kwh, sources)
 
 
-def compute_local_share(part: MemberCarbon, slot: SlotCarbon, *, has_fuel: bool) -> float:
-    """Return the share of a member's load in a slot that came from members' plants."""
+def _estimate_local_share(part: MemberCarbon, slot: SlotCarbon, *, has_fuel: bool) -> float:
+    """Return the share of a member's load in a slot that came from members' plants.
+
+    It only decides which streets are large enough. With a fuel, it is too rough to be shown.
+    """
     local_wh = slot.generated_wh + slot.discharged_wh
     if not local_wh:
         return 0
-    spread = slot.import_mg_per_kwh - _compute_plants_mg_per_kwh(slot)
+    spread = slot.import_mg_per_kwh - (slot.generated_ug + slot.discharged_ug) // local_wh
     if has_fuel or not spread:
         # The ledger stores no member's sources, so the mix of the whole slot stands for them.
         return local_wh / (local_wh + slot.imported_wh)
     # With two factors, the intensity that was traced to this member determines its mix.
     return min(1, max(0, (slot.import_mg_per_kwh - part.load_ug / part.load_wh) / spread))
-
-
-def _compute_plants_mg_per_kwh(slot: SlotCarbon) -> int:
-    local_wh = slot.generated_wh + slot.discharged_wh
-    return (slot.generated_ug + slot.discharged_ug) // local_wh if local_wh else 0
-
-
-def _average_g(energies_wh: Mapping[int, float], step_g: int) -> int | None:
-    """Return the mean in g/kWh of factors in mg/kWh, weighted by their energies."""
-    drawn_wh = {factor: energy_wh for factor, energy_wh in energies_wh.items() if energy_wh >= 1}
-    if not drawn_wh:
-        return None
-    if len(drawn_wh) == 1:  # A fixed factor says nothing about anybody's energy.
-        step_g = 1
-    mass_ug = sum(factor * energy_wh for factor, energy_wh in drawn_wh.items())
-    return _round_to(mass_ug / sum(drawn_wh.values()) / MG_PER_G, step_g)
 
 
 def _round_to(value: float, step: int) -> int:
@@ -167,11 +118,9 @@ def sum_street_carbon(
     elif is_anonymous([own for own in statements.values() if own.generated_wh]):
         groups = group_by_street(amounts, streets) or {}
     step_g = 1 if is_complete else PUBLIC_STEP_G
-    step_percent = 1 if is_complete else PUBLIC_STEP_PERCENT
     rows = []
     for name, members in groups.items():
         if load_wh := sum(statements[member].load_wh for member in members):
             grams = sum(statements[member].load_ug for member in members) / load_wh / MG_PER_G
-            percent = 100 * sum(amounts[member][1] for member in members) / load_wh
-            rows.append(Street(name, _round_to(grams, step_g), _round_to(percent, step_percent)))
+            rows.append(Street(name, _round_to(grams, step_g)))
     return sorted(rows, key=lambda street: (street.g_per_kwh, street.name))

@@ -100,8 +100,7 @@ def test_defaults_and_carbon_of_the_final_day(tmp_path, weak):
     with read_ledger(folder / "ledger") as view:
         own = view.get("carbon/m1/2026-11-01", CarbonStatement)
     grams = own.load_ug / own.load_wh / 1000
-    percent = round(100 * (5 - 0.95 * weak) / 5)
-    assert demo.streets.streets == [("Ahornweg", round(grams), percent)]
+    assert demo.streets.streets == [("Ahornweg", round(grams))]
     assert [street.g_per_kwh for street in real.streets.streets] == [round(grams, -1)]
 
 

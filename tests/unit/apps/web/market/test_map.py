@@ -22,7 +22,7 @@ def grow(buses, ties=0):
     return network(buses, tuple(lines))
 
 
-def solve(net, net_w):
+def solve(net, net_w, fuels=None):
     """Return the state of a grid with a home at each bus; + is consumption."""
     homes = {
         bus.bus_id: Home(f"Long Lane {bus.bus_id}", "Long Lane", bus.bus_id) for bus in net.buses
@@ -31,7 +31,7 @@ def solve(net, net_w):
         name: Slot(0, 3600, max(w, 0), max(-w, 0), 0, 0, 0, 0, 0, SlotQuality.MEASURED)
         for name, w in zip(homes, net_w, strict=True)
     }
-    return Grid(net, homes, by_home=True).solve(None, readings)
+    return Grid(net, homes, by_home=True).solve(None, readings, fuels)
 
 
 def draw(state, frame="wide"):
@@ -65,6 +65,15 @@ def test_homes_and_labels_stay_inside_the_frame_and_labels_never_overlap(net):
         for first, second in combinations(drawing.labels, 2):
             gap, room = first.centre - second.centre, (first.size + second.size) / 2
             assert abs(gap.real) >= room.real or abs(gap.imag) >= room.imag
+
+
+def test_a_plant_that_burns_a_fuel_is_not_drawn_as_a_solar_roof():
+    drawing = draw(solve(chain(4), [0, -2000, -3000, 300], {"b2": "oil", "b3": "gas"}))
+    styles = {marker.title.split(",")[0]: marker.style for marker in drawing.markers}
+    assert [styles[f"Long Lane b{bus}"] for bus in (1, 2, 3)] == ["sells", "burns", "buys"]
+    assert [label.lines[0] for label in drawing.labels if label.style == "burns"] == [
+        "Long Lane b2"
+    ]
 
 
 def test_the_same_grid_gets_the_same_map_with_the_cables_that_close_its_meshes():

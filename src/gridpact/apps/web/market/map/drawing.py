@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from gridpact.apps.web.market.map.canvas import TEXT, Label, shorten, write_path
 from gridpact.apps.web.market.map.plan import Plan
-from gridpact.core.text.translation import Translator
+from gridpact.core.text.translation import Message, Translator
 
 HOMES_MAX = 400
 """Number of homes beyond which only the labelled sellers are drawn."""
@@ -20,6 +20,7 @@ NARROW_WIDTH = 500
 """Frame width below which a seller's label has no room for its address."""
 POWER_MIN_W = 5
 """Power below which a cable carries only its own losses, and gets no arrow."""
+_FUELS = {"gas": Message("Gas"), "oil": Message("Oil"), "other": Message("Fuel")}
 
 
 class Place(NamedTuple):
@@ -29,6 +30,8 @@ class Place(NamedTuple):
     homes: Sequence[str]
     import_w: int | None
     export_w: int | None
+    fuel: str = ""
+    """The fuel of a single home's plant, as the ledger names it; empty if it burns none."""
 
     @property
     def spare_w(self) -> int:
@@ -106,6 +109,8 @@ def draw_slot(
         else:
             scale = plan.scale * min(1.05, 0.84 + abs(place.spare_w) / 5000)
         style = "sells" if place.spare_w > 0 else "buys" if place.spare_w else "idle"
+        if place.fuel and place.spare_w > 0:
+            style = "burns"
         title = ", ".join([place.name, *_describe(place, translator)])
         markers[id(place)] = Marker(site.centre, site.tap, round(scale, 2), style, title)
 
@@ -129,10 +134,13 @@ def draw_slot(
         lines: tuple[str, ...]
         if by_home:
             power = f"+{format_power(translator, place.spare_w)}"
+            if place.fuel:
+                power = f"{translator.render(_FUELS[place.fuel])} {power}"
             lines = (shorten(place.name), power) if is_wide else (power,)
         else:
             lines = (shorten(place.name), *_describe(place, translator))
-        labels.append(canvas.place(markers[id(place)].centre, lines, "t-solar" if by_home else ""))
+        style = "burns" if place.fuel else "t-solar" if by_home else ""
+        labels.append(canvas.place(markers[id(place)].centre, lines, style))
     if flow is not None and flow.transformer_percent is not None:
         loaded = translator.gettext(
             "{percent} loaded", percent=format_loading(translator, flow.transformer_percent)
