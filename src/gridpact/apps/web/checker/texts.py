@@ -109,6 +109,7 @@ TEXTS = {
     "limit_account": Message(
         "Whether the account that you pay to is right: compare it with the one on earlier invoices."
     ),
+    "limit_payments": Message("Whether the document has already been paid."),
     "limit_rates": Message("Whether prices and fees are those that you agreed on."),
     "bill_proved": Message("This bill is proved"),
     "bill_proved_text": Message(
@@ -247,10 +248,48 @@ TEXTS = {
     ),
     "claimed": Message("Not confirmed, only claimed by that ledger: {text}", text="{text}"),
     "confirmed": Message("Confirmed by: {partner}", partner="{partner}"),
-    "confirmed_text": Message(
-        "The energy on this document, and what it costs, is the same in this partner's own "
-        "records. Fees, VAT and the account to pay to are not checked."
+    "total_confirmed": Message("The partner's records have a document with this total."),
+    "pay_now": Message("Pay this amount"),
+    "you_receive": Message("You receive this amount"),
+    "total_charged": Message("Total charged to you"),
+    "total_credited": Message("Total credited to you"),
+    "account_community": Message("Account of the community"),
+    "account_qr": Message("The same account on a QR-bill"),
+    "account_seller": Message("Account of the seller"),
+    "reference": Message("Payment reference"),
+    "unless_debited": Message("Do not transfer it if it is debited, or if you have already paid."),
+    "compare_bought": Message(
+        "You received {energy} from members, according to the office. Compare this with your grid "
+        "operator's portal.",
+        energy="{energy}",
     ),
+    "compare_sold": Message(
+        "You supplied {energy} to members, according to the office. Compare this with your grid "
+        "operator's portal.",
+        energy="{energy}",
+    ),
+    "compare_print": Message(
+        "If the document that you read has another name, total or account, do not rely on it. "
+        "Show it to the partner."
+    ),
+    "due_unconfirmed": Message("Not confirmed: the amount due"),
+    "due_owed": Message("The office states that you owe {amount}.", amount="{amount}"),
+    "due_received": Message("The office states that you receive {amount}.", amount="{amount}"),
+    "due_none": Message("The office states that nothing is due."),
+    "due_carried": Message(
+        "The office states that {amount} is carried forward to your next document.",
+        amount="{amount}",
+    ),
+    "due_reason": Message(
+        "The partner does not know your payments. Compare any difference from the total with "
+        "your earlier documents and your bank statements."
+    ),
+    "account_unconfirmed": Message("Not confirmed: the account"),
+    "account_named": Message("The document names {iban}.", iban="{iban}"),
+    "account_advice": Message(
+        "Before you transfer money, compare the account with the one in your contract."
+    ),
+    "in_total": Message("as the office states; part of the confirmed total"),
     "set_off": Message(
         "The document states this amount after set-offs, earlier payments and amounts brought "
         "forward. These are not checked."
@@ -280,8 +319,45 @@ TEXTS = {
         "The name or the account differs from the one that the records had for the original "
         "document. Ask if you do not know why."
     ),
-    "tell_partner": Message(
-        "Do not pay it. Show the document to this partner: {partner}.", partner="{partner}"
+    "do_not_pay": Message("Do not pay it."),
+    "do_not_pay_yet": Message("Do not pay it yet."),
+    "tell_partner": Message("Show the document to this partner: {partner}.", partner="{partner}"),
+    "contradiction.title": Message("This document has been changed"),
+    "contradiction.text": Message(
+        "The data in the file disagree on its number, its account or the amount due."
+    ),
+    "never-issued.title": Message("This document was not issued with this total"),
+    "never-issued.text": Message("The partner's records have another total for this period."),
+    "cancelled.title": Message("This document has been cancelled"),
+    "cancelled.text": Message(
+        "It no longer holds, so expect no payout from it either. Ask the office for the "
+        "cancellation and for any replacement."
+    ),
+    "other-account.title": Message("This document names an unknown account"),
+    "other-account.text": Message(
+        "The partner knows another account of the community. Show the document to this partner: "
+        "{partner}.",
+        partner="{partner}",
+    ),
+    "other-content.title": Message("This is not the document that was issued"),
+    "other-content.text": Message(
+        "The records have one with the same total, but with another number, amount due or other "
+        "details. Ask the office for the original. If you get none, tell the partner."
+    ),
+    "no-attachment.title": Message("A part of this document's proof is missing"),
+    "no-attachment.text": Message(
+        "Without it, the number and the amount due cannot be confirmed. Ask the office for the "
+        "original. If you get none, tell the partner."
+    ),
+    "unknown-total.title": Message("The total cannot be confirmed here"),
+    "unknown-total.text": Message(
+        "The energy matches, but this partner's records do not show the document's total. If you "
+        "have only just received it, ask the partner before you pay."
+    ),
+    "erased.title": Message("This can no longer be confirmed"),
+    "erased.text": Message(
+        "The member's data have been erased from the records, so no partner can check this "
+        "document. If it asks for money, ask the partner before you pay."
     ),
     "other-recipient.title": Message("The recipient of this document is wrong"),
     "other-recipient.text": Message(
@@ -289,8 +365,8 @@ TEXTS = {
     ),
     "not-yet.title": Message("This cannot be confirmed here yet"),
     "not-yet.text": Message(
-        "This partner's records do not have the document. They may be behind, or the document may"
-        " be forged. Try again tomorrow. If the answer stays, ask the partner before you pay."
+        "This partner's records do not have the document. They may be out of date, for example if "
+        "its computer was stopped. Try again tomorrow. If the answer stays, ask the partner."
     ),
     "too-old.title": Message("This cannot be confirmed here"),
     "too-old.text": Message(

@@ -9,7 +9,7 @@ import { checkRecipient } from "./recipient.js";
 import { must } from "./refusal.js";
 
 const CODE_LETTERS = 32, GROUP = 4;
-const RECIPIENT = "recipient.json";
+const RECIPIENT = "recipient.json", STORED_FORM = "document.json";
 const PDF = bytesOf("%PDF-");
 
 /** Numbers of the groups of four in which a short code differs from the block hash. */
@@ -28,9 +28,9 @@ function requireCode(code, isPage, typed) {
 }
 
 /** The invoice in a PDF, its proof, and the proofs of source bills and provenance entries. */
-async function inPage(data) {
+async function inPage(data, isAtPartner) {
   const isWanted = (name) =>
-    ["factur-x.xml", RECIPIENT].includes(name)
+    ["factur-x.xml", RECIPIENT].includes(name) || (isAtPartner && name === STORED_FORM)
     || /\.(proof|source-bill|provenance|contract)\.json$/.test(name);
   const files = await attachedFiles(data, isWanted);
   const [xml] = files.filter(([name]) => name === "factur-x.xml");
@@ -40,8 +40,11 @@ async function inPage(data) {
     "checks the signatures of this contract");
   must(xml && proof, "no-proof",
     "contains no proof; give a community's invoice, credit note or contract");
-  const recipient = files.find(([name]) => name === RECIPIENT)?.[1];
-  return { xml: xml[1], proof: proof[1], sources: sources.map(([, source]) => source), recipient };
+  const findFile = (wanted) => files.find(([name]) => name === wanted)?.[1];
+  return {
+    xml: xml[1], proof: proof[1], sources: sources.map(([, source]) => source),
+    recipient: findFile(RECIPIENT), storedForm: findFile(STORED_FORM),
+  };
 }
 
 /**
@@ -57,8 +60,8 @@ export async function check(data, typed) {
   // A photo was never a proof, so it is no sign that somebody has changed one.
   must(isPage || /^\s*\{/.test(new TextDecoder().decode(data.subarray(0, 100))), "no-pdf",
     "not a gridpact proof: neither a PDF nor JSON");
-  const { xml, proof, sources = [], recipient } =
-    isPage ? await inPage(data) : { xml: null, proof: data };
+  const { xml, proof, sources = [], recipient, storedForm } =
+    isPage ? await inPage(data, typed === null) : { xml: null, proof: data };
   if (typed !== null) requireCode(code, isPage, typed);
   const read = await readProof(proof);
   const groups = otherGroups(code, read.hash);
@@ -82,5 +85,5 @@ export async function check(data, typed) {
   const document = xml && documentOf(xml, bill, currency, others, entries);
   if (document) document.recipient = await checkRecipient(document, recipient, read.hash);
   const { hash, record } = read;
-  return { ...bill, document, currency, key: entry.key, hash, record, height: record.height };
+  return { ...bill, document, storedForm, currency, key: entry.key, hash, record, height: record.height };
 }

@@ -10,7 +10,7 @@ const PURPOSES = {
   11: "penalties",
 };
 const PREMIUM = 14n, ENERGY_KINDS = [1n, 2n];
-const NANO_PER_CENT = 10n ** 7n;
+export const NANO_PER_CENT = 10n ** 7n;
 
 function readable(holds, what) {
   must(holds, "unreadable", `the invoice data cannot be read: ${what}`);
@@ -97,6 +97,11 @@ function partiesOf(tree, isInvoice, member, seller) {
   return seller ? [buyer, party("seller", seller, "SellerTradeParty", payee)] : [buyer];
 }
 
+/** Return the period's energy between members on the ledger, in Wh. */
+const provedWh = (lines, firstDay) => lines
+  .filter((line) => ENERGY_KINDS.includes(line.kind) && dayOf(line) >= firstDay)
+  .reduce((wh, line) => wh + (line.correction < 0n ? -line.energyWh : line.energyWh), 0n);
+
 /** Return the period's energy on a seller's invoice, less that on the ledger, in Wh. */
 function unprovedWh(rows, lines, firstDay) {
   let wh = 0n;
@@ -105,10 +110,7 @@ function unprovedWh(rows, lines, firstDay) {
     const isEnergy = first(row, ["BilledQuantity"])?.getAttribute("unitCode") === "KWH";
     if (isEnergy && start >= firstDay) wh += nano(say(row, "BilledQuantity")) / 10n ** 6n;
   }
-  for (const line of lines.filter((line) => dayOf(line) >= firstDay)) {
-    wh -= line.correction < 0n ? -line.energyWh : line.energyWh;
-  }
-  return wh;
+  return wh - provedWh(lines, firstDay);
 }
 
 /**
@@ -195,8 +197,11 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = [], entri
     cancels: CANCELLATIONS.includes(type),
     parties: partiesOf(tree, isInvoice, proved.member, seller),
     due: nano(say(tree, "DuePayableAmount") || say(tree, "GrandTotalAmount")),
-    lastDay,
-    openWh,
-    readings,
+    reference: say(tree, "PaymentReference"),
+    payee: say(tree, "PayeePartyCreditorFinancialAccount/IBANID"),
+    debtor: say(tree, "PayerPartyDebtorFinancialAccount/IBANID"),
+    hasPayeeParty: Boolean(first(tree, ["PayeeTradeParty"])),
+    energyWh: provedWh(lines, firstDay),
+    type, seller, lastDay, openWh, readings,
   };
 }

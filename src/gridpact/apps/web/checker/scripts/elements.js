@@ -25,8 +25,10 @@ export const facts = (pairs) =>
   element("dl", {}, ...pairs.flatMap(([name, value]) =>
     [element("dt", {}, name), element("dd", {}, value)]));
 
-export function verdict(tone, title, ...texts) {
-  const lines = texts.filter(Boolean).map((text) => element("p", {}, text));
+/** The box with a check's result. Each text among its parts becomes a paragraph. */
+export function verdict(tone, title, ...parts) {
+  const lines = parts.filter(Boolean)
+    .map((part) => (part instanceof Node ? part : element("p", {}, part)));
   const heading = element("h2", { id: "verdict" }, title);
   return element("div", { className: `verdict ${tone}` }, heading, ...lines);
 }

@@ -2,18 +2,34 @@
 
 import { hex } from "./bytes.js";
 import { check } from "./check.js";
+import { readClaims } from "./claims.js";
 import { checkWith } from "./page.js";
 import { must } from "./refusal.js";
 import {} from "./served.js";
 import { sha256 } from "./sha256.js";
 
-const REASONS = {
+/** The reasons for the server's findings on a block, and for those on a document. */
+const BLOCK_REASONS = {
   behind: "not-yet", before: "too-old", "other-ledger": "other-ledger",
   "other-block": "other-block", "ended-ledger": "ended-ledger", "early-block": "early-block",
 };
+const DOCUMENT_REASONS = {
+  "other-total": "never-issued", "other-account": "other-account", "other-content": "other-content",
+  "no-attachment": "no-attachment", "not-yet": "not-yet", cancelled: "cancelled",
+};
 
-/** Ask the server about the block and the bill. No name, amount or reading is sent. */
-async function lookUp({ record, hash, key, lastLine, document: paper }) {
+function addClaims(query, paper, claims) {
+  query.set("total_nano", claims.total);
+  query.set("currency", paper.currency);
+  query.set("number", paper.number);
+  query.set("due", claims.dueKind);
+  if (paper.old) query.set(paper.cancels ? "cancels" : "replaces", paper.old);
+  if (claims.hash) query.set("document_hash", claims.hash);
+  for (const account of claims.accounts) query.append("account", account);
+}
+
+/** Ask the server about the block, the bill and the document. No name or reading is sent. */
+async function lookUp({ record, hash, key, lastLine, document: paper }, claims) {
   const query = new URLSearchParams({
     ledger: hex(record.genesis), height: record.height, block_hash: hash, time_s: record.time,
   });
@@ -22,17 +38,22 @@ async function lookUp({ record, hash, key, lastLine, document: paper }) {
       .replace(/^(\d{4})(\d\d)/, "$1-$2-"));
     query.set("bill", key);
     if (lastLine) query.set("last_line", hex(await sha256(lastLine.salt, lastLine.data)));
+    addClaims(query, paper, claims);
   }
   const answer = await fetch(`check/block?${query}`, { credentials: "omit" }).catch(() => null);
-  must(answer?.status !== 400, "unreadable", "its block or period is malformed");
-  const { finding, needs_recipient: needsRecipient } =
+  must(answer?.status !== 400, "unreadable", "its block, period, number or account is malformed");
+  const { finding, needs_recipient: needsRecipient, document: state, confirmed } =
     (answer?.ok && (await answer.json().catch(() => null))) || {};
-  must(finding === "confirmed", REASONS[finding] ?? "no-answer",
+  must(state !== "erased", "erased", `the member of ${key} was erased`);
+  must(finding === "confirmed", BLOCK_REASONS[finding] ?? "no-answer",
     `block ${record.height} (${hash}) of the ledger ${hex(record.genesis)}: ${finding ?? "no answer"}`);
-  return { isConfirmed: true, needsRecipient };
+  must(!paper || state === "issued", DOCUMENT_REASONS[state] ?? "unknown-total",
+    `${paper?.number} on ${key}: ${state}`);
+  return { isConfirmed: true, needsRecipient, confirmed: new Set(confirmed) };
 }
 
 checkWith(async (data) => {
   const found = await check(data, null);
-  return { ...found, ...(await lookUp(found)) };
+  const claims = found.document && (await readClaims(found.document, found.storedForm));
+  return { ...found, claims, ...(await lookUp(found, claims)) };
 });

@@ -1,5 +1,6 @@
 // What came of a check, in words.
 
+import { confirmationBox, unconfirmedParts } from "./confirmation.js";
 import { element, facts, folded, table, verdict } from "./elements.js";
 import { date, days, energy, money, number, period, say, shortDay, time } from "./words.js";
 
@@ -8,7 +9,9 @@ const UNCHECKED = [
   "resaved", "other-kind", "supply-contract", "newer",
 ];
 /** A partner's answers that are neither a confirmation nor a rejection. */
-const UNDECIDED = ["not-yet", "too-old", "no-answer"];
+const UNDECIDED = ["not-yet", "too-old", "no-answer", "erased", "unknown-total"];
+/** Its answers that prove no forgery, but on which a member must not pay. */
+const WITHHELD = ["cancelled", "other-account", "other-content", "no-attachment"];
 const isAtPartner = !document.getElementById("code");
 /** Of a bill: words, field of the energy, field of the amount. */
 const BILL_PARTS = [
@@ -22,13 +25,20 @@ const isTransfer = (line) => line.reference.endsWith(".transfer");
 
 /** Say why nothing is proved, and what to do. */
 export function refusalParts({ reason, message, values }) {
-  const tone = [...UNCHECKED, ...UNDECIDED].includes(reason) ? "unchecked" : "refused";
+  let tone = [...UNCHECKED, ...UNDECIDED].includes(reason) ? "unchecked" : "refused";
+  if (WITHHELD.includes(reason)) tone = "withheld";
   const told = { ...values, groups: values.groups?.join(", ") };
   for (const name of ["here", "there"]) {
     if (name in values) told[name] = money(values[name], values.currency);
   }
   const isSure = tone === "refused" && reason !== "mistyped";
-  const texts = [say(`${reason}.text`, told), isSure ? say(isAtPartner ? "tell_partner" : "ask_first") : ""];
+  const order = (key) => element("p", { className: "order" }, say(key));
+  const texts = [
+    isAtPartner && tone !== "unchecked" && order("do_not_pay"),
+    reason === "not-yet" && order("do_not_pay_yet"),
+    say(`${reason}.text`, told),
+    isSure && say(isAtPartner ? "tell_partner" : "ask_first"),
+  ];
   return [
     verdict(tone, say(`${reason}.title`, told), ...texts),
     folded(say("experts"), facts([["gridpact verify", message]])),
@@ -52,31 +62,35 @@ function ofDocument(found) {
   if (paper.lines.some(isTransfer)) proved = "proved_transfer";
   const isDoubtful = ["changed", "omitted"].includes(recipient);
   const isPartial = isOpen || isDoubtful;
-  const title = isPartial ? "partly" : isConfirmed ? "confirmed" : proved;
+  const title = isPartial ? "partly" : proved;
   // A code only shows what some ledger says.
   const fact = (text) => (isConfirmed ? text : say("claimed", { text }));
   const parties = paper.recipient.parties.map(({ name, iban, since }) =>
     fact(say(iban ? "recipient_iban" : "recipient_name", { name, iban, day: date(since) })));
   const whose = say("in_record", { name: paper.name, member });
-  return [
-    verdict(isPartial ? "partly" : isConfirmed ? "proved" : "proved by-code", say(title),
+  const summary = isConfirmed && !isPartial ? [confirmationBox(found)] : [
+    verdict(isPartial ? "partly" : "proved by-code", say(title),
       isOpen && say("partly_text"), isDoubtful && say(`recipient_${recipient}`),
-      !isOpen && say(isConfirmed ? "confirmed_text" : "proved_text"), relation,
+      isConfirmed ? say("total_confirmed") : !isOpen && say("proved_text"), relation,
       // The check reads the data in the PDF, and a forger can print other figures on its page.
       say("compare", { total, name: paper.name })),
     element("p", { className: "due" }, say(kind, paper), element("strong", {}, total)),
     element("p", {}, `${paper.name} · ${days(paper.firstDay, paper.lastDay)}`),
-    dueNote(paper),
+  ];
+  const limits = isConfirmed ? ["readings", "payments", "rates"] : ["readings", "account", "rates"];
+  return [
+    ...summary,
+    ...(isConfirmed ? unconfirmedParts(found, isPartial) : [dueNote(paper)]),
     ...parties.map((text) => element("p", { className: "recipient" }, text)),
     recipient === "unproved" && element("p", { className: "recipient" }, say("recipient_unproved")),
     element("h2", {}, say("who_vouches")),
     ...readingsTexts(paper.readings, fact)
       .map((text) => element("p", { className: "readings" }, text)),
     element("h2", {}, say("how")),
-    sumTable(paper, total),
+    sumTable(paper, total, isConfirmed),
     lineTable(paper.lines, paper.isInvoice ? -1n : 1n, paper.currency,
       (line) => shortDay(Number(line.start))),
-    folded(say("limits"), element("ul", {}, ...["readings", "account", "rates"].map((limit) =>
+    folded(say("limits"), element("ul", {}, ...limits.map((limit) =>
       element("li", {}, say(`limit_${limit}`))))),
     forExperts(found, [[say("member"), whose]]),
   ];
@@ -103,11 +117,11 @@ function readingsTexts({ confirmed, released, unconfirmed, witnesses, releasers 
   ].filter(Boolean);
 }
 
-function sumTable({ parts, proved, open, old, currency, lines }, total) {
+function sumTable({ parts, proved, open, old, currency, lines }, total, isConfirmed) {
   const rows = Object.entries(parts)
     .filter(([part, amount]) => amount || proved[part] || open[part])
     .map(([part, amount]) => {
-      const state = stateOf(part, { proved, open, old, currency });
+      const state = stateOf(part, { proved, open, old, currency }, isConfirmed);
       const name = part === "energy" && lines.some(isTransfer) ? "transfer" : part;
       return [element("span", {}, say(`part_${name}`), ...state), money(amount, currency)];
     });
@@ -115,9 +129,9 @@ function sumTable({ parts, proved, open, old, currency, lines }, total) {
 }
 
 /** Say which part of an amount the ledger proves. */
-function stateOf(part, { proved, open, old, currency }) {
+function stateOf(part, { proved, open, old, currency }, isConfirmed) {
   const note = (className, text) => element("small", { className }, text);
-  if (!(part in proved)) return [note("", say(`unproved_${part}`))];
+  if (!(part in proved)) return [note("", say(isConfirmed ? "in_total" : `unproved_${part}`))];
   if (!(part in open)) return [note("yes", `✓ ${say("is_proved")}`)];
   const amount = money(old ? open[part] : -open[part], currency);
   return [
