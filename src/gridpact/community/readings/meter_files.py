@@ -61,15 +61,23 @@ class MeterFiles(NamedTuple):
 
 
 def read_member_readings(
-    files: Sequence[Path], members: Sequence[Member], options: ReadOptions
+    files: Sequence[Path],
+    members: Sequence[Member],
+    options: ReadOptions,
+    *,
+    estimates: bool = False,
 ) -> MeterFiles:
     """Read the consumption and feed-in of the members' metering points.
 
     The grid operator's reports also state the allocation. In other files, a gap is filled from the
     week or the day before if possible, and flagged.
 
+    Args:
+        estimates: whether estimates will be stored, so that they must match the registers.
+
     Raises:
-        InputError: a file cannot be read, or no series belongs to a member.
+        InputError: a file cannot be read, no series belongs to a member, or `estimates` cannot
+            match a register.
     """
     finder = PointFinder(members)
     options = replace(options, meter_of=finder.identify_column)
@@ -119,15 +127,15 @@ def read_member_readings(
     warnings += [item.unit_warning for item in data.formats if item.unit_warning]
     warnings += data.warnings
     if any(rule.values == "total" for item in data.formats for rule in item.profile.columns):
-        try:
-            divided_data = read_with_gaps(files, replace(options, divides_rises=True))
-        except InputError:  # The files agree on all readings, but divide a gap differently.
-            warnings.append(
-                Message(
-                    "The files have different gaps at the same time, so estimates cannot follow "
-                    "the registers. Import one file at a time."
-                )
+        divided_data = _divide_rises(files, options, finder)
+        if divided_data is None:
+            message = Message(
+                "The files overlap and have different gaps, so estimates would not add up to the "
+                "registers. Merge them into one file with one row for each time, and import that."
             )
+            if estimates:
+                raise InputError([Problem("", message)])
+            warnings.append(message)
         else:
             divided, _ = _assign_series(divided_data, members, finder)
             sums = find_sums(readings, divided, data.slot_length_s)
@@ -135,6 +143,18 @@ def read_member_readings(
             if options.fill_whole_days:  # Otherwise the copies cover only the ends of a long gap.
                 scale_copies(readings)
     return MeterFiles(readings, data.formats, notes, warnings, absent)
+
+
+def _divide_rises(
+    files: Sequence[Path], options: ReadOptions, finder: PointFinder
+) -> MeterData | None:
+    """Divide each register's rise over its gap; return None if the files do so differently."""
+    try:
+        data = read_with_gaps(files, replace(options, divides_rises=True))
+    except InputError:  # The files agree on all readings, so they differ only within a gap.
+        return None
+    is_wrong = any(finder.find_holdings(item) for item in data.series if not item.matches_rises)
+    return None if is_wrong else data
 
 
 def names_member(path: Path, members: Sequence[Member], options: ReadOptions) -> bool:

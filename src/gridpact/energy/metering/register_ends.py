@@ -61,6 +61,26 @@ def merge_ends(parts: Sequence[RegisterEnds | None]) -> RegisterEnds | None:
     return replace(first, last_s=last.last_s, last_wh=last.last_wh)
 
 
+def matches_rises(energy: SlotEnergy, parts: Sequence[SlotEnergy]) -> bool:
+    """Return whether each gap that is still open in the merged `parts` has its register's rise.
+
+    If a file has readings for some of another's gap, the rest keeps a share that no longer fits.
+    """
+    rises_wh: dict[tuple[int, int], set[int]] = {}
+    for part in parts:
+        if part.ends and len(parts) > 1:
+            is_gap = part.flags == Flag.PROVISIONAL
+            bounds = np.flatnonzero(np.diff(is_gap, prepend=False, append=False))
+            for first, end in bounds.reshape(-1, 2).tolist():
+                gap = part.first + first, part.first + end
+                rises_wh.setdefault(gap, set()).add(int(part.wh[first:end].sum()))
+    return all(
+        int(energy.wh[first:end].sum()) in own_wh
+        for (first, end), own_wh in rises_wh.items()
+        if (energy.flags[first:end] == Flag.PROVISIONAL).any()
+    )
+
+
 def join_registers(
     energy: SlotEnergy, parts: Sequence[SlotEnergy], edges_s: IntArray, files: str, zone: tzinfo
 ) -> tuple[SlotEnergy, list[Message]]:

@@ -11,7 +11,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Repeats
 from gridpact.core.text.translation import Message, Plain, join_messages, verbatim
 from gridpact.energy.metering.detection.grouping import Curve, group_files
-from gridpact.energy.metering.register_ends import join_registers, merge_ends
+from gridpact.energy.metering.register_ends import join_registers, matches_rises, merge_ends
 from gridpact.energy.metering.slots import SlotEnergy
 from gridpact.energy.metering.terms import ROLE_NAMES
 from gridpact.energy.metering.types import Flag, MeterSeries
@@ -162,6 +162,7 @@ class SeriesMerger:
             energy.wh,
             energy.flags,
             merge_ends([table.ends for table in tables]),
+            matches_rises(energy, tables),
         )
 
     def _merge(self, meter: str, parts: Sequence[Part]) -> SlotEnergy:

@@ -117,6 +117,8 @@ class MeterSeries:
     """Shape (T,): the `Flag` of each slot."""
     ends: RegisterEnds | None = None
     """The first and the last reading, if the series consists of registers that divide rises."""
+    matches_rises: bool = True
+    """False if overlapping files leave a register's gap with other energy than its rise."""
 
 
 @dataclass(frozen=True, slots=True)

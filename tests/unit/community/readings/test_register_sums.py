@@ -15,6 +15,7 @@ from gridpact.community.readings.copies import erase_copies
 from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.register_sums import read_sums
 from gridpact.community.readings.series import TAKEN
+from gridpact.core.errors import InputError
 from gridpact.energy.metering.types import ReadOptions
 from gridpact.node.signer.keyfile import unlock
 
@@ -121,6 +122,39 @@ def test_overlapping_files_give_no_sum(office: Office, tmp_path):
     for first, last in ((0, 96), (72, 168), (144, 240), (96, 120), (216, HOURS)):
         file = write_registers(tmp_path / "r.csv", list_usual_wh(), {}, range(first, last + 1))
         assert not import_files(office, file, estimates=True).register_sums
+
+
+def write_overlapping_files(folder, gaps, rows):
+    """Return uneven energies, a file that lacks hours 200 to 230, and one with these rows."""
+    wh, rng = list_usual_wh(), Random(0)
+    wh[ADA][190:270] = [rng.randint(0, 3000) for _ in range(80)]
+    first = write_registers(folder / "a.csv", wh, {ADA: [range(200, 230)]})
+    return wh, [first, write_registers(folder / "b.csv", wh, {ADA: gaps}, rows)]
+
+
+@pytest.mark.parametrize("gaps", [[], [range(240, 260)], [range(200, 230)]], ids=str)
+def test_overlapping_files_that_fill_or_share_a_gap_keep_the_total(office: Office, tmp_path, gaps):
+    wh, files = write_overlapping_files(tmp_path, gaps, None)
+    import_files(office, *files, estimates=True)
+    stored = read_wh(office, "m1")
+    assert sum(stored) == sum(wh[ADA])
+    assert (stored == wh[ADA]) == (range(200, 230) not in gaps)
+
+
+@pytest.mark.parametrize("form", [FORM, FORM | {"duplicates": "first"}], ids=["refuse", "first"])
+@pytest.mark.parametrize(
+    ("gaps", "rows"),
+    [([], range(216, 289)), ([], range(210, 221)), ([range(215, 250)], None)],
+    ids=["its end", "its middle", "with another gap"],
+)
+def test_file_that_fills_part_of_a_gap_stops_estimates(office: Office, tmp_path, gaps, rows, form):
+    _, files = write_overlapping_files(tmp_path, gaps, rows)
+    with pytest.raises(InputError):
+        import_of(office, files, form, estimates=True)
+    plan = import_of(office, files, form, estimates=False)
+    assert plan.tasks
+    assert plan.doubts
+    assert not plan.register_sums
 
 
 def test_a_new_meter_gives_no_sum(office: Office, tmp_path):

@@ -158,7 +158,9 @@ def import_of(
         return plan
     members = [item.member for item in people]
     try:
-        readings, formats, notes, skipped, absent = read_member_readings(files, members, options)
+        readings, formats, notes, skipped, absent = read_member_readings(
+            files, members, options, estimates=estimates
+        )
     except InputError as error:
         tables = [path for path in files if path not in contents]
         raise add_series_faults(office, tables, options, error) from None
