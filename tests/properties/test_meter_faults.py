@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from functools import cached_property
 from itertools import accumulate, product
 from random import Random
@@ -67,6 +68,14 @@ class Event(NamedTuple):
     """Age of the values from which the counters restart."""
 
 
+class Step(NamedTuple):
+    """A step back up, which undoes a share of what an event's restart has lost."""
+
+    at_s: int
+    event: Event
+    share: float
+
+
 class Device:
     """A device that reads the home's meter, with two series of faults and perhaps an exchange."""
 
@@ -76,6 +85,7 @@ class Device:
         self.resolution = rng.choice([100, 1000, 1000, 10_000, KWH])
         self.has_topics = rng.random() < 0.3
         self.faults, self.events, self.delays_ms = [], [], {}
+        self.steps = []
         for hour in (2, 12):
             at_s = hour * HOUR_S + rng.randint(0, HOUR_S)
             for _ in range(rng.randint(1, 3)):
@@ -106,6 +116,27 @@ class Device:
         if kind != "source":  # With an exchange, the total would have no lower bound.
             self.exchange_s = None
 
+    def add_steps(self, rng):
+        """Replace the faults by one or two restarts, each undone in parts, perhaps in silence."""
+        self.period_s, self.resolution = rng.choice([20, 30, 60]), rng.choice([100, 1000, 10_000])
+        self.faults, self.exchange_s = [], None
+        at_s = rng.randint(3 * HOUR_S, 8 * HOUR_S)
+        for _ in range(rng.randint(1, 2)):
+            event = Event(at_s, at_s + rng.choice([5, 120]), "saved", rng.choice([900, HOUR_S]))
+            self.events.append(event)
+            at_s = event.end_s + rng.randint(HOUR_S, 2 * HOUR_S)
+        for event in rng.sample(self.events, len(self.events)):
+            for share in rng.choice([[1], [2 / 3, 1 / 3], [0.4, 0.3, 0.3]]):
+                self.steps.append(Step(at_s, event, share))
+                if rng.random() < 0.3:
+                    self.faults.append((at_s - rng.choice([400, 1000]), at_s, "dropout"))
+                at_s += rng.randint(1500, HOUR_S)
+
+    def count_lag_milliwh(self, register, event):
+        """Return how far a restart from a saved value sets a register back."""
+        saved = self.read_meter(register, event.start_s - event.unsaved_s)
+        return self.read_meter(register, event.end_s) - saved
+
     def read_meter(self, register, at_s):
         """Return a register's value as it would be without any restart."""
         milliwh = self._home.count_milliwh(register, at_s)
@@ -122,7 +153,10 @@ class Device:
                 milliwh -= self.read_meter(register, event.end_s)
                 if event.kind == "saved":
                     milliwh += self.read_meter(register, event.start_s - event.unsaved_s)
-        return milliwh
+        for step in self.steps:
+            if at_s >= step.at_s:
+                milliwh += int(step.share * self.count_lag_milliwh(register, step.event))
+        return milliwh - milliwh % self.resolution
 
     def find_fault(self, at_s):
         if any(event.start_s <= at_s < event.end_s for event in self.events):
@@ -188,6 +222,8 @@ RARE_SEEDS = (
     170,  # zeros just after an exchange
     1272,  # one message between a frozen value and a long dropout
 )
+FROZEN_AT_SAVED_VALUE = 40_939
+"""A register rests at its saved value, and passes its former one during an outage."""
 
 
 @cases("seed", [*range(12), *RARE_SEEDS], sorted(set(range(12, 500)).difference(RARE_SEEDS)))
@@ -199,13 +235,23 @@ def test_energy_is_never_invented_and_measured_slots_are_true(seed, tmp_path):
     check_slots(home, device, slots)
 
 
-@cases("seed", range(20), range(20, 500))
+@cases("seed", [*range(20), FROZEN_AT_SAVED_VALUE], range(20, 500))
 def test_restarts_and_changes_of_source_lose_only_their_outage(seed, tmp_path):
     rng = Random(seed)
     home = Home(rng)
     device = Device(rng, home)
     device.add_events(rng)
     check_slots(home, device, run_reader(tmp_path / "meter.sqlite", device, rng))
+
+
+@cases("seed", range(12), range(12, 200))
+def test_steps_back_up_are_not_counted_or_else_not_measured(seed, tmp_path):
+    rng = Random(seed)
+    home = Home(rng)
+    device = Device(rng, home)
+    device.add_steps(rng)
+    slots = run_reader(tmp_path / "meter.sqlite", device, rng)
+    check_slots(home, device, slots)
 
 
 def find_outage(device, event):
@@ -249,13 +295,17 @@ def check_slots(home, device, slots):
     unnoticed = list_overlapping_slots(
         find_outage(device, event) for event in device.events if is_hidden(device, event)
     )
+    unnoticed += list_overlapping_slots(
+        find_interval(device, step) for step in device.steps if lacks_fall(device, step.event)
+    )
 
     for direction in Direction:
         by_start = {at_s: getattr(slot, f"{direction}_wh") for at_s, slot in slots.items()}
         assert min(by_start.values()) >= 0
         # Two registers of two meters are each rounded down to their last digit.
         total_wh = sum(by_start.values())
-        assert total_wh <= home.count_wh(direction, 0, end_s + period_s) + 4 * step_wh
+        most_wh = home.count_wh(direction, 0, end_s + period_s) + 4 * step_wh
+        assert total_wh <= most_wh + count_load_like_wh(home, device, direction)
         if device.exchange_s is None:
             least_wh = home.count_wh(direction, 0, end_s - period_s) - 2 * step_wh
             assert total_wh >= least_wh - count_outage_wh(device, direction, changed)
@@ -292,6 +342,46 @@ def is_hidden(device, event):
     )
 
 
+def find_interval(device, step):
+    """Return the times of the true readings that enclose a step."""
+    index = bisect_left(device.true_times_s, step.at_s)
+    return device.true_times_s[index - 1], device.true_times_s[index]
+
+
+def lacks_fall(device, event):
+    """Return whether a register lags without having fallen, because it rose in the outage."""
+    times_s = [at_s for at_s in device.true_times_s if at_s < event.start_s]
+    before_s, after_s = times_s[-1], find_outage(device, event)[1]
+    return any(
+        device.count_lag_milliwh(register, event) > 10_000
+        and device.read_counter(register, after_s)
+        >= device.read_counter(register, before_s) - 10_000
+        for register in REGISTERS
+    )
+
+
+def count_load_like_wh(home, device, direction):
+    """Return the size of the steps that may be a load, or the catch-up of a frozen device."""
+    total_wh = 0
+    for step, register in product(device.steps, REGISTERS):
+        start_s, end_s = find_interval(device, step)
+        rises = [
+            at_s
+            for at_s in range(end_s - 1700, start_s, device.period_s)
+            if any(
+                device.read_meter(name, at_s + device.period_s) > device.read_meter(name, at_s)
+                for name in REGISTERS
+            )
+        ]
+        size_wh = step.share * device.count_lag_milliwh(register, step.event) / 1000
+        # The home's load may vary by half, and a kettle may run between two readings.
+        load_w = max(3700, 0.75 * home.find_peak_w(start_s - 1800, end_s + 60))
+        is_small = bool(rises) and size_wh <= 20 + load_w * (end_s - rises[-1]) / HOUR_S
+        if register.direction is direction and (is_small or not rises):
+            total_wh += size_wh
+    return total_wh
+
+
 def count_outage_wh(device, direction, changed):
     """Return by how much the registers rose in outages and in the slots of a change."""
     milliwh = 0
@@ -321,6 +411,7 @@ def list_healthy_slots(home, device):
         return rise_wh > 9 * max(10, device.resolution // 1000)
 
     periods = [fault[:2] for fault in device.faults + device.events]
+    periods += [(step.at_s, step.at_s) for step in device.steps]
     for event, register in product(device.events, REGISTERS):
         if (rise := find_first_rise(device, event, register)) and event.kind == "saved":
             periods.append((rise[1], rise[1]))

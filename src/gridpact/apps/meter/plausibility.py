@@ -29,10 +29,9 @@ def is_plausible(before: Sample, after: Sample, limits: Limits) -> bool:
 
 def is_saved_value(state: RegisterState, sample: Sample, limits: Limits) -> bool:
     """Return whether a register has fallen only as far as after a restart from a saved value."""
-    most_milliwh = limits.highest_w * _MAX_UNSAVED_MS // W_MS_PER_MILLIWH
     # A young register that loses most of its value has started from zero instead.
     fall_milliwh = state.last.milliwh - sample.milliwh
-    return limits.noise_milliwh < fall_milliwh <= min(most_milliwh, sample.milliwh)
+    return limits.noise_milliwh < fall_milliwh <= min(_find_max_lag(limits), sample.milliwh)
 
 
 def can_continue(state: RegisterState, sample: Sample, limits: Limits) -> bool:
@@ -42,6 +41,9 @@ def can_continue(state: RegisterState, sample: Sample, limits: Limits) -> bool:
         # The device may not have found its meter until now, unless a new meter began with zero.
         since_ms = max(state.alive_ms if state.former else state.last.at_ms, sample.at_ms - HOUR_MS)
     is_reachable = is_plausible(Sample(since_ms, state.last.milliwh), sample, limits)
+    if state.recent_fall:  # A step back up also includes the energy of the restart's outage.
+        increase = sample.milliwh - state.last.milliwh
+        is_reachable |= 0 <= increase <= state.fallen_milliwh + _find_max_lag(limits)
     return is_reachable and not _is_step_back(state, sample, limits)
 
 
@@ -71,22 +73,6 @@ def has_counted(first: Sample | None, sample: Sample, limits: Limits) -> bool:
     return 0 < first.milliwh < sample.milliwh and is_plausible(first, sample, limits)
 
 
-def reverses_fall(state: RegisterState, rise: Sample, load_w: int, limits: Limits) -> bool:
-    """Return whether a step makes up for a fall of the last day, and is too large for the load.
-
-    A device may count on from its saved value, and only later show the meter's true value again.
-    """
-    fall = state.fall
-    # Any load can hide in a longer time in which the meter was not seen to count.
-    span_ms = rise.at_ms - state.alive_ms
-    if fall is None or rise.at_ms - fall.at_ms > MS_PER_DAY or span_ms > MAX_PERIOD_MS:
-        return False
-    increase = rise.milliwh - state.last.milliwh
-    is_as_large = increase + limits.noise_milliwh >= fall.milliwh
-    load_milliwh = load_w * span_ms // W_MS_PER_MILLIWH
-    return is_as_large and not is_load(state, rise, load_milliwh, limits)
-
-
 def is_load(state: RegisterState, rise: Sample, load_milliwh: int, limits: Limits) -> bool:
     """Return whether a load, which may vary by half, explains a register's rise."""
     increase = rise.milliwh - state.last.milliwh
@@ -102,6 +88,11 @@ def find_tolerance(state: RegisterState, sample: Sample, limits: Limits) -> int:
         while step_milliwh > limits.noise_milliwh and divisor % step_milliwh:
             step_milliwh //= 10
     return max(limits.noise_milliwh, min(step_milliwh, limits.max_step_milliwh))
+
+
+def _find_max_lag(limits: Limits) -> int:
+    """Return by how many mWh a saved value can lag behind the meter."""
+    return limits.highest_w * _MAX_UNSAVED_MS // W_MS_PER_MILLIWH
 
 
 def _fits_former(state: RegisterState, sample: Sample, limits: Limits) -> bool:

@@ -63,7 +63,7 @@ class RegisterState(NamedTuple):
     joined_ms: int = 0
     """Time of the first reading after a change of the source; 0 if there was no change."""
     fall: Sample | None = None
-    """Time and size of the latest fall from which the register has counted on."""
+    """Time of the latest fall, and the sum of the falls that the register has not undone."""
     load_w: int = 0
     """Mean power between the register's two latest rises."""
 
@@ -71,6 +71,16 @@ class RegisterState(NamedTuple):
     def is_retired(self) -> bool:
         """Whether the register belongs to a source that is no longer read."""
         return self.last.at_ms == 0
+
+    @property
+    def recent_fall(self) -> Sample | None:
+        """`fall` for one day; after that, the device is assumed to keep its lower value."""
+        return self.fall if self.fall and self.last.at_ms - self.fall.at_ms <= MS_PER_DAY else None
+
+    @property
+    def fallen_milliwh(self) -> int:
+        """The sum by which the register may still step back up."""
+        return self.recent_fall.milliwh if self.recent_fall else 0
 
     @property
     def seen_ms(self) -> int:

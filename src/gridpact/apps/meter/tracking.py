@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from gridpact.apps.meter.falls import find_step_back, may_step_back
 from gridpact.apps.meter.plausibility import (
     HOUR_MS,
     MAX_PERIOD_MS,
@@ -23,12 +24,10 @@ from gridpact.apps.meter.plausibility import (
     is_plausible,
     is_return,
     is_saved_value,
-    reverses_fall,
 )
 from gridpact.apps.meter.registers import (
     MAX_MEASURED_GAP_MS,
     MAX_STEP_MILLIWH,
-    W_MS_PER_MILLIWH,
     Limits,
     RegisterState,
     Sample,
@@ -142,13 +141,14 @@ def _follow_restart(state: RegisterState, sample: Sample, limits: Limits) -> Upd
     """Continue from a saved value once the register counts on from it.
 
     A device may also show its saved value only until it finds its meter. A jump from there to the
-    last value or beyond therefore counts from the last value.
+    last value or beyond therefore counts from the last value, unless another register has counted.
     """
     saved_milliwh = state.saved_milliwh
     if 0 < saved_milliwh < sample.milliwh:
-        if sample.milliwh < state.last.milliwh:
+        has_found_meter = state.fall is not None and state.alive_ms > state.fall.at_ms
+        if sample.milliwh < state.last.milliwh or has_found_meter:
             saved = Sample(state.last.at_ms, saved_milliwh)
-            fall = Sample(sample.at_ms, state.last.milliwh - saved_milliwh)
+            fall = Sample(sample.at_ms, state.fallen_milliwh + state.last.milliwh - saved_milliwh)
             return Update(state._replace(last=saved, suspect=None, saved_milliwh=0, fall=fall))
         return Update(state._replace(lost=True, saved_milliwh=0))
     if sample.milliwh == saved_milliwh or not is_saved_value(state, sample, limits):
@@ -158,7 +158,9 @@ def _follow_restart(state: RegisterState, sample: Sample, limits: Limits) -> Upd
         "as after a restart from a saved value; the energy between these readings may be missing"
     )
     gap = skip_gap(state, Sample(sample.at_ms, state.last.milliwh), limits)
-    return Update(gap.state._replace(saved_milliwh=sample.milliwh), gap.boundaries, warning)
+    fall = Sample(sample.at_ms, state.fallen_milliwh)
+    fallen = gap.state._replace(saved_milliwh=sample.milliwh, fall=fall)
+    return Update(fallen, gap.boundaries, warning)
 
 
 def _assess_meter(
@@ -204,11 +206,15 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
             warning += f"; the last valid one was {minutes} min older"
         ignored = Update(state._replace(suspect=None), warning=warning)
     elif suspect.milliwh > state.last.milliwh:
-        next_ms = sample.at_ms - suspect.at_ms
-        next_load_w = (sample.milliwh - suspect.milliwh) * W_MS_PER_MILLIWH // next_ms
-        if reverses_fall(state, suspect, max(state.load_w, next_load_w), limits):
-            return _skip_reversal(state, suspect, sample, limits)
-        return _confirm_rise(state, suspect, sample, limits)
+        if may_step_back(state, suspect, sample, limits):
+            update = _offset_falls(state, suspect, sample, limits)
+        else:
+            update = _confirm_rise(state, suspect, sample, limits)
+        if update.state.suspect is not None:
+            return update
+        # The reading that confirms a rise may be a step itself.
+        risen = update.state._replace(moved_ms=suspect.at_ms, alive_ms=suspect.at_ms)
+        return update.then(_accept(risen, sample, meter._replace(moved_ms=suspect.at_ms), limits))
     else:
         ignored = Update(state._replace(suspect=None))
     return ignored.then(_accept(ignored.state, sample, meter, limits))
@@ -229,7 +235,7 @@ def _accept(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits)
     has_rested = state.last.at_ms - since_ms > MAX_MEASURED_GAP_MS
     is_jump = increase > find_tolerance(state, sample, limits)
     is_catch_up = is_jump and (has_rested or _is_unproven(state))
-    is_reversal = reverses_fall(state, sample, state.load_w, limits)
+    is_reversal = may_step_back(state, sample, sample, limits)
     if is_catch_up or is_reversal or not is_plausible(state.last, sample, limits):
         return Update(state._replace(suspect=sample))
     # A battery covers a night. After a whole day, the device may never find its meter again.
@@ -257,7 +263,6 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
     if _is_unproven(state) and not is_certain_load:
         # The new source may have been frozen while the old one counted this energy.
         update = skip_gap(state, rise, limits)
-        update = update._replace(state=update.state._replace(moved_ms=rise.at_ms))
     elif is_certain_load or state.last.at_ms - since_ms <= MAX_MEASURED_GAP_MS:
         update = advance(state, rise, limits)
     elif may_be_load:  # A rise over a long interval can hide a catch-up, so the zeros are in doubt.
@@ -272,17 +277,33 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
                 f"{format_kwh(increase)} at once; the slots of that time are estimated"
             )
             update = update._replace(warning=warning)
-    return update.then(advance(update.state, sample, limits))
+    return update
 
 
-def _skip_reversal(state: RegisterState, rise: Sample, sample: Sample, limits: Limits) -> Update:
-    """Continue after a step back up, whose energy was counted before the register fell."""
-    warning = (
-        f"the register stepped back up from {format_kwh(state.last.milliwh)} to "
-        f"{format_kwh(rise.milliwh)} after its fall; this step is not counted as energy"
+def _offset_falls(state: RegisterState, rise: Sample, after: Sample, limits: Limits) -> Update:
+    """Count a doubtful rise as estimated, less the part that undoes the register's falls."""
+    step_milliwh = find_step_back(state, rise, after, limits)
+    fall = state.fall and Sample(state.fall.at_ms, state.fallen_milliwh - step_milliwh)
+    stepped = state._replace(last=Sample(state.last.at_ms, state.last.milliwh + step_milliwh))
+    # The rest is the energy since the meter last moved, or since this register froze alone.
+    for since_ms in (state.alive_ms, state.moved_ms):
+        if is_plausible(Sample(since_ms, stepped.last.milliwh), rise, limits):
+            update = redistribute(stepped, since_ms, rise, limits)
+            break
+    else:
+        update = skip_gap(state, rise, limits)
+    increase = rise.milliwh - state.last.milliwh
+    skipped_milliwh = increase - (update.state.total_milliwh - state.total_milliwh)
+    warning = f"after its recent fall, the register rose by {format_kwh(increase)} at once; "
+    if skipped_milliwh:
+        warning += f"{format_kwh(skipped_milliwh)} of this are a step back up and are not counted"
+    else:
+        warning += "this may include a step back up, so it is counted only as an estimate"
+    # The rise says nothing about the load or the last digit, and must not explain the next one.
+    offset = update.state._replace(
+        fall=fall, lost=True, load_w=state.load_w, resolution_milliwh=state.resolution_milliwh
     )
-    gap = skip_gap(state, rise, limits)._replace(warning=warning)
-    return gap.then(advance(gap.state._replace(fall=None, moved_ms=rise.at_ms), sample, limits))
+    return Update(offset, update.boundaries, warning)
 
 
 def _is_unproven(state: RegisterState) -> bool:

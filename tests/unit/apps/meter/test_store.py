@@ -246,8 +246,94 @@ def test_step_back_up_after_a_fall_is_not_counted(store, fall_kwh, period_s):
         return {"day": draw_900_w(at_s)["day"] - fall_kwh * is_stale, "sun": 700}
 
     feed(store, 0, 4501, read, period_s)
-    assert sum_import_wh(store) == 5 * 225 - 2 * period_s // 4
+    assert sum_import_wh(store) == 5 * 225
     assert [slot[3] for slot in list_slots(store)] == [True, False, False, True, True]
+
+
+def lag_behind(changes_kwh):
+    """Return the registers of a home that draws 900 W, which fall or step up at certain times."""
+
+    def read(at_s):
+        shift_kwh = sum(kwh for start_s, kwh in changes_kwh.items() if at_s >= start_s)
+        return {"day": draw_900_w(at_s)["day"] + shift_kwh, "sun": 700}
+
+    return read
+
+
+def list_estimated(store):
+    return [slot[0] for slot in list_slots(store) if not slot[3]]
+
+
+@pytest.mark.parametrize("period_s", [10, 60])
+@pytest.mark.parametrize(
+    "changes_kwh",
+    [
+        {1200: -3, 3000: 3},
+        {1200: -3, 3000: 2, 4800: 1},
+        {1200: -3, 3000: 1, 3120: 2},
+        {1200: -0.7, 3000: 0.4, 4800: 0.3},
+        {1200: -0.5, 3000: -0.8, 4800: 0.8, 6600: 0.5},
+        {1200: -0.5, 3000: -0.8, 4800: 0.5, 6600: 0.8},
+        {1200: -0.5, 3000: -0.8, 4800: 1.3},
+        {1200: -0.5, 3000: 0.5, 4800: -0.8, 6600: 0.8},
+    ],
+    ids=str,
+)
+def test_falls_that_are_undone_in_any_parts_leave_the_true_total(store, changes_kwh, period_s):
+    feed(store, 0, 9001, lag_behind(changes_kwh), period_s)
+    assert sum_import_wh(store) == 10 * 225
+    assert list_estimated(store) == sorted({at_s // 900 for at_s in changes_kwh})
+    assert len(store.remarks(0)) == len(changes_kwh)
+    assert not any("replaced" in text for _, text in store.remarks(0))
+
+
+def test_parts_of_a_step_in_consecutive_readings_are_no_load(store):
+    feed(store, 0, 9001, lag_behind({1200: -0.7, 3000: 0.4, 3010: 0.3}), 10)
+    assert sum_import_wh(store) == 10 * 225
+
+
+@pytest.mark.parametrize("silent_s", [400, 1500, 7200])
+@pytest.mark.parametrize("fall_kwh", [1, 3])
+def test_step_back_up_during_silence_is_not_counted(store, fall_kwh, silent_s):
+    read = lag_behind({1200: -fall_kwh, 2900: fall_kwh})
+    feed(store, 0, 2801, read)
+    feed(store, 2800 + silent_s, 10_801, read)
+    assert sum_import_wh(store) == 12 * 225
+    assert 3 in list_estimated(store)
+
+
+@pytest.mark.parametrize(
+    ("load_kwh", "silent_s"), [(0.15, 300), (8, 7200)], ids=["a kettle", "a car in an outage"]
+)
+def test_load_that_may_be_a_step_is_counted_as_an_estimate(store, load_kwh, silent_s):
+    read = lag_behind({1200: -3, 2900: load_kwh})
+    feed(store, 0, 2801, read)
+    feed(store, 2800 + silent_s, 10_801, read)
+    assert sum_import_wh(store) == 12 * 225 - 5 + 1000 * load_kwh
+    assert 3 in list_estimated(store)
+    assert len(store.remarks(0)) == 2
+
+
+def test_register_that_freezes_alone_after_a_fall_loses_at_most_the_fall(store):
+    def read(at_s):
+        day = lag_behind({1200: -0.1})(1800 if 1800 < at_s < 9000 else at_s)["day"]
+        return {"day": day, "sun": 700 + at_s / 4000}
+
+    feed(store, 0, 9901, read)
+    assert 11 * 225 - 5 - 100 <= sum_import_wh(store) <= 11 * 225
+
+
+def test_fall_is_forgotten_after_a_day(store):
+    feed(store, 0, 90_001, lag_behind({1200: -3, 88_500: 0.5}), 60)
+    assert list_slots(store)[98] == (98, 725, 0, True)
+
+
+def test_catch_up_beyond_the_value_before_a_fall_is_counted_once_the_meter_was_found(store):
+    """The register rests at its saved value while the other counts, and rises during an outage."""
+    feed(store, 0, 901, lambda at_s: draw_900_w(at_s) | {"sun": 700})
+    feed(store, 920, 3601, lambda at_s: draw_900_w(at_s) | {"sun": 699})
+    feed(store, 10_800, 11_701, lambda at_s: draw_900_w(3600) | {"sun": 699 + (at_s - 3600) / 1000})
+    assert sum(slot[2] for slot in list_slots(store)) == 8100
 
 
 def test_load_with_steps_as_large_as_the_fall_is_counted(store):
