@@ -31,6 +31,8 @@ def check_community_account(folder: Path, own_name: str) -> Iterator[Finding]:
         yield Finding(_CHECK, "ok", f"Invoices are confirmed only for {', '.join(accounts)}.")
     else:
         message = "The community's account is not stated, so members cannot confirm where they pay."
-        path = folder / COMMUNITY_ACCOUNTS
-        remedy = f"Write the IBAN from your contract with the community into {path}."
+        remedy = (
+            f"Write the IBAN from your contract with the community into {COMMUNITY_ACCOUNTS} in "
+            "this folder."
+        )
         yield Finding(_CHECK, "warning", message, remedy)

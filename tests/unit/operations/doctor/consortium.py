@@ -23,6 +23,7 @@ from gridpact.ledger.governance.types import Changes, Enact, Propose, Vote
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore
 from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.membership.community_accounts import COMMUNITY_ACCOUNTS
 from gridpact.node.membership.layout import GENESIS, LEDGER, LINK_KEY
 from gridpact.node.p2p import Mesh
 from gridpact.node.p2p.status import StatusExchange, decode_status
@@ -60,6 +61,7 @@ def create_consortium(parent: Path, engine: str = "pbft") -> None:
     )
     for name in (OWN, B, C):
         run("community", "join", parent / name, "--genesis", parent / D / GENESIS)
+    (parent / OWN / COMMUNITY_ACCOUNTS).write_text("AT611904300234573201")
     store = LedgerStore.create(parent / OWN / LEDGER, read_genesis(parent / OWN / GENESIS))
     ReplicatedLedger(store, engine).close()
 
