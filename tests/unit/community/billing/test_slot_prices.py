@@ -191,8 +191,10 @@ def test_grid_energy_and_network_fees_have_a_row_for_each_window(tmp_path, monke
 
     assert invoice.net_cents == sum_cents(hours)
     assert invoice.saved_cents == pytest.approx(compute_savings(hours)[2], abs=1)
-    # Ada's price does not bind here, so only her pages use it, and without its window.
-    expected = sum(h.ada_kwh * (29 - GROSS * (h.fee + h.price)) for h in hours)
+    # Ada's price does not bind here, so it changes only the comparison.
+    retail = [GROSS * hour.ada_retail for hour in list_hours(ada_binds=True)]
+    pairs = zip(hours, retail, strict=True)
+    expected = sum(h.ada_kwh * (cents - GROSS * (h.fee + h.price)) for h, cents in pairs)
     assert Community(folder).summarize_money("m1").saved_cents == pytest.approx(expected, abs=1)
     assert estimate_savings(folder)[0][0] == pytest.approx(expected, abs=0.5)
 

@@ -176,6 +176,29 @@ def test_one_computer_has_no_hashes_until_it_moves_onto_validators(tmp_path, att
     assert read_changes(folder) == []
 
 
+def test_nothing_on_the_ledger_confirms_a_guess_of_a_suppliers_price(tmp_path):
+    folder = found(tmp_path, ada_until=DAY)
+    run("community", "supplier", folder, "m1", "--retail", 27.5)
+    close(folder)
+    office = Office.open(folder)
+    hashes = {item.content for own in office.entries.issued.values() for item in own.documents}
+    (invoice,) = (item.document for item in issued_documents(office) if item.member == "m1")
+    assert invoice.compared_parts[0].prices_micro_per_kwh[0] == 275_000
+    assert sha256(msgspec.json.encode(invoice)) in hashes
+    assert sha256(msgspec.json.encode(replace(invoice, blinding=msgspec.UNSET))) not in hashes
+
+
+def test_an_invoice_between_members_has_no_suppliers_price(tmp_path):
+    folder = found(tmp_path, "contracts", ada_until=DAY)
+    run("community", "supplier", folder, "m1", "--retail", 27.5)
+    sign_contract(Office.open(folder), "Ada", 50, 12, seller="Sun", first_day=DAY, last_day=DAY)
+    close(folder)
+    documents = (item.document for item in issued_documents(Office.open(folder)))
+    (invoice,) = (document for document in documents if document.organiser)
+    assert invoice.elsewhere_cents == invoice.energy_wh * (32 - 5) // 1000 > 0
+    assert not invoice.compared_parts
+
+
 def test_nothing_on_the_ledger_confirms_a_guess_of_an_erased_seller(tmp_path, attachments):
     folder = found(tmp_path, "contracts", ada_until=DAY)
     sign_contract(Office.open(folder), "Ada", 50, 12, seller="Sun", first_day=DAY, last_day=DAY)

@@ -87,6 +87,14 @@ def test_prices_hold_from_the_next_day_to_open_and_comparisons_follow(folder):
     assert first_days == [str(day(number)) for number in (1, 2, 3)]
 
 
+def test_prices_bind_from_their_first_day_but_never_on_an_opened_one(folder):
+    assert enter(folder, "m1", "--retail", 30, "--from", day(3))["binds_from"] == str(day(3))
+    run("community", "advance", folder, day(1))
+    assert enter(folder, "m1", "--retail", 18, "--from", day(1))["binds_from"] == str(day(2))
+    run("community", "advance", folder, day(3))
+    assert list_bound_retail(folder, 1, 2, 3) == [None, 180_000, 300_000]
+
+
 def test_agents_sign_after_a_crash_and_follow_the_vat(folder):
     crash = patch.object(supplier_prices, "sign_records", side_effect=KeyboardInterrupt)
     with crash, pytest.raises(KeyboardInterrupt):

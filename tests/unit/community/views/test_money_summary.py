@@ -95,17 +95,24 @@ def test_every_front_end_shows_the_same_summary(mode, request, tmp_path):
         return [" ".join(translator.format_cents(cents).split()) for cents in amounts]
 
     owed, paid, saved = format_amounts("en")
+    label = "lost" if summary.saved_cents < 0 else "saved"
+    unsigned = Translator("en").format_cents(abs(summary.saved_cents))
+    figure = f"You {label} {unsigned} after"
     with browse(folder, member) as client:
-        assert f"{saved} after" in words_of(client.get("/me?period=month&day=2026-11-30"))
+        assert figure in words_of(client.get("/me?period=month&day=2026-11-30"))
         assert owed in words_of(client.get("/me"))
         text = words_of(client.get("/me/invoices"))
-        assert all(part in text for part in (owed, paid, saved, "41.5 ct/kWh"))
+        assert all(part in text for part in (owed, paid, figure, "41.5 ct/kWh"))
     with clicking(folder) as office:
         total = sum(summarize(folder, item.id).saved_cents for item in community.list_members())
-        assert Translator("en").format_cents(total) in words_of(office.get("/office?month=2026-11"))
+        overview = words_of(office.get("/office?month=2026-11"))
+        assert (
+            f"{'lost' if total < 0 else 'saved'} {Translator('en').format_cents(abs(total))}"
+            in overview
+        )
         assert saved in words_of(office.get("/office/gains"))
         page = words_of(office.get(f"/office/members/{member}?year=2026"))
-        assert f"{saved} November 2026" in page
+        assert f"{label.title()} in 2026 {unsigned} after" in page
         pdf = office.get(f"/office/reports/2026/accounts/{member}.pdf").content
     text = " ".join(PdfReader(BytesIO(pdf)).pages[0].extract_text().split())
     owed, _, saved = format_amounts(Office.open(folder).settings.language)
@@ -150,7 +157,7 @@ def test_invoiced_days_keep_their_vat_and_prices_until_they_are_corrected(books)
     assert list_savings(books.folder) == [ADA_SAVES - 38 - 600, SUN_SAVES + 6 - 600]
 
 
-def test_own_prices_change_savings_before_and_after_invoicing_but_no_document(tmp_path):
+def test_own_prices_change_savings_before_and_after_invoicing_but_no_amount(tmp_path):
     office = new_office(tmp_path, write_table(status="standard"))
     office = edit_settings(office, network_fee="{2026-01-01 = 5, 2026-11-30 = 7}")
     take(office, day_file(tmp_path, DAYS[0], sun=0.5), day_file(tmp_path, DAYS[1]))
@@ -160,8 +167,10 @@ def test_own_prices_change_savings_before_and_after_invoicing_but_no_document(tm
     expected = [4 * (25 - 5 - 12) + 8 * (25 - 7 - 12), 144]
     assert estimate(books.folder) == expected
     assert books.close(NOVEMBER) == {("Ada", "invoice"): 144, ("Sun", "self_billed"): 144}
-    assert books.new[0].elsewhere_cents == 4 * 27 + 8 * 25
+    assert books.new[0].elsewhere_cents == 4 * 20 + 8 * 18
     assert estimate(books.folder) == list_savings(books.folder) == expected
+    books.apply(SetSupplierPrices("Ada"))
+    assert list_savings(books.folder)[0] == 4 * (32 - 5 - 12) + 8 * (32 - 7 - 12)
 
 
 def test_a_member_enters_its_prices_which_are_exported_and_erased(books):

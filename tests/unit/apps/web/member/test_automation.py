@@ -146,6 +146,31 @@ def test_a_battery_sells_at_night_if_the_agreed_price_pays(folder, cents, sells)
     assert max(slot.export_kw for slot in night) <= 2.7
 
 
+def test_a_battery_keeps_its_energy_for_the_dear_hours_of_the_members_supplier(folder):
+    day = [[4000 if 8 <= hour < 16 else -1500, *[-100] * 9] for hour in range(24)]
+    import_days(folder, FIRST, 5, day)
+    with browse(folder) as client:
+        choose(client, "m1", BATTERY)
+        view = Office.open(folder).view
+        for start in list_hours(FIRST, 6):
+            report_battery(folder, view, "m1", 100, int(start.timestamp()))
+        for hours, dear in (("17:00-20:00", (17, 18, 19)), ("04:00-07:00", (4, 5, 6))):
+            prices = {"retail": "20", "retail_windows": f"{hours} 60"}
+            assert client.post("/me/supplier", data=prices).is_success
+            outlook = read_outlook(client, 100)
+            night = {
+                h.start.hour: h.import_price for h in outlook.prices if h.start.hour in (5, 19)
+            }
+            assert night == {hour: 0.6 if hour in dear else 0.2 for hour in (5, 19)}
+            # Following the meter all night would empty the battery before the morning.
+            modes = {slot.start.hour: slot.mode for slot in outlook.battery_plan}
+            assert {modes[hour] for hour in dear} == {"follow"}
+            waits = any(modes[hour] != "follow" for hour in range(24) if not 8 <= hour < 16)
+            assert waits == (5 in dear)
+            charge = {slot.start.hour: slot.percent for slot in outlook.battery_plan}
+            assert charge[dear[0] - 1] - charge[dear[-1]] > 40
+
+
 def test_a_plan_does_not_depend_on_withheld_demand(empty, tmp_path):
     outlooks = [
         plan_full_battery(

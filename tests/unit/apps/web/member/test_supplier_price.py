@@ -77,14 +77,18 @@ def read_figures(page):
 def test_the_price_is_the_main_control_and_keeps_its_windows(own):
     with browse(own) as client:
         page = client.get(PATH)
-        assert read_prices(page) == {"retail": [""], "retail_windows": [""]}
+        assert read_prices(page) == {"retail": [""], "retail_windows": [""], "first_day": [""]}
         assert "38.40\N{EN DASH}48.00" in read_text(page, "supplier")
         assert lxml.html.fromstring(page.text).xpath("//details[not(@open)]//form[@id='limits']")
         assert not read_text(page, "holds-since") + read_text(page, "exceptions")
         page = client.post(PATH, data={"retail": "28,5", "retail_windows": "22:00-06:00\xa019"})
         assert "29 November" in read_text(page, "holds-since")
         fields = read_prices(page)
-        assert fields == {"retail": ["28.5"], "retail_windows": ["22:00-06:00 19"]}
+        assert fields == {
+            "retail": ["28.5"],
+            "retail_windows": ["22:00-06:00 19"],
+            "first_day": [""],
+        }
         client.post(PATH, data=fields | {"feed_in": "7"})
         assert read_prices(client.get(PATH)) == fields | {
             "feed_in": ["7"],
@@ -92,8 +96,16 @@ def test_the_price_is_the_main_control_and_keeps_its_windows(own):
         }
 
 
+def test_a_price_with_a_later_first_day_is_not_reported_as_unsigned(own):
+    with browse(own) as client:
+        page = client.post(PATH, data={"retail": "28", "first_day": "2026-11-30"})
+    assert "30 November" in read_text(page, "holds-since")
+    assert read_prices(page)["first_day"] == ["2026-11-30"]
+
+
 @pytest.mark.parametrize(
-    ("field", "text"), [("retail", "0.28"), ("retail", "1e1"), ("retail_windows", "22-6 19")]
+    ("field", "text"),
+    [("retail", "0.28"), ("retail", "1e1"), ("retail_windows", "22-6 19"), ("first_day", "soon")],
 )
 def test_invalid_input_is_kept_and_changes_nothing(founded, field, text):
     with browse(founded) as client:
