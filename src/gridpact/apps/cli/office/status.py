@@ -81,6 +81,7 @@ def _print_state(snapshot: Snapshot) -> None:
     from gridpact.community.views.governance.anchoring import check_anchors
     from gridpact.community.views.members.erasure import describe_erasures
     from gridpact.community.views.readings.eda import check_points
+    from gridpact.community.views.trading.default_quotes import DefaultQuotes
     from gridpact.core.text.amounts import counted
     from gridpact.operations.separation import find_exposure
 
@@ -110,7 +111,7 @@ def _print_state(snapshot: Snapshot) -> None:
         typer.echo(f"! {warning}")
     for warning in describe_cancelled(office, read[0], read[-1]) if read else ():
         typer.echo(f"! {warning}")
-    for finding in check_plants(office, members):
+    for finding in (*check_plants(office, members), *DefaultQuotes(office).check_members(members)):
         typer.echo(f"! {finding}")
     mailbox = office.settings.mailbox
     if mailbox.server:

@@ -15,6 +15,7 @@ from gridpact.community.tariffs.own_windows import format_own_windows, parse_own
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
 from gridpact.community.views.contracts.savings import add_vat
+from gridpact.community.views.trading.default_quotes import DefaultQuotes
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 
@@ -96,7 +97,9 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
     if request.method != "POST":
         form = build_supplier_form(context, person)
     elif confirmation := save_supplier_form(request, person, form):
-        return redirect(request, back, confirmation)
+        # A toast is easy to miss, so the form stays open with its warning.
+        has_warning = DefaultQuotes(context.community.read().office).check(person)
+        return redirect(request, request.url.path if has_warning else back, confirmation)
     office = context.community.read().office
     entries = read_supplier_history(office.folder)[person.id].entries
     return render(
@@ -107,6 +110,7 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
         person=person,
         action=request.url.path,
         back=back,
+        findings=DefaultQuotes(office).check(person),
         binding_day=find_binding_day(office, person),
         keeps_past=find_first_day(office, person, None, context.today) > date.min,
         entries=[

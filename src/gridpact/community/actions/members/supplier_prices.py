@@ -29,6 +29,7 @@ from gridpact.community.trading.own_prices import (
     read_record,
     sign_records,
 )
+from gridpact.community.views.trading.default_quotes import DefaultQuotes
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.formatting import get_price_unit
 from gridpact.core.text.translation import Message
@@ -88,7 +89,7 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         _require_plausible(office, prices, today)
         _require_usable_windows(office, person, prices)
         history = read_supplier_history(office.folder)[person.id]
-        findings = []
+        findings = DefaultQuotes(office).check(person, prices)
         if find_first_day(office, person, self.first_day, today) == date.min and _is_dated(history):
             text = Message(
                 "These prices have no first day, so they replace the stored prices of all days. "

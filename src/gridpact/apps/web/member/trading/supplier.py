@@ -21,6 +21,7 @@ from gridpact.community.trading.own_prices import (
     read_record,
 )
 from gridpact.community.views.members.prices import list_member_prices
+from gridpact.community.views.trading.default_quotes import DefaultQuotes
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.own_prices import do_prices_bind
@@ -90,6 +91,7 @@ def describe_supplier(context: RequestContext, terms: MarketTerms, agent: Agent)
         "next_day": next_day,
         "effect": effect,
         "exceptions": exceptions,
+        "quote_findings": DefaultQuotes(office).check(person),
     }
 
 

@@ -119,7 +119,10 @@ QUOTES = Group(
                     "limits": Message("At each member's limit"),
                 }
             ),
-            Message("By supply and demand, energy is cheaper when there is a surplus."),
+            Message(
+                "By supply and demand, energy is cheaper when there is a surplus. At each "
+                "member's limit (quotes=limits), members with a cheap supplier can trade too."
+            ),
         ),
     ),
 )

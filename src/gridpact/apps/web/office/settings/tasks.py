@@ -16,6 +16,7 @@ from gridpact.community.actions.backups.schedule import (
     read_schedule,
 )
 from gridpact.community.backups.restore import read_restore
+from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.demo_guard import is_demo
 from gridpact.community.governance.fee_checks import find_fee_proposal, list_unagreed_fees
 from gridpact.community.governance.price_checks import (
@@ -33,6 +34,7 @@ from gridpact.community.views.backups.office_copy import (
 )
 from gridpact.community.views.governance.anchoring import check_anchors
 from gridpact.community.views.snapshot import Snapshot
+from gridpact.community.views.trading.default_quotes import DefaultQuotes
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.node.office_copy.status import CopyStatus
 
@@ -41,6 +43,8 @@ DAILY_AGE_MAX, MANUAL_AGE_MAX = timedelta(days=2), timedelta(days=7)
 """Age at which a backup is overdue, with and without a daily schedule."""
 FREE_BYTES_MIN = 2**30
 """Free disk space below which a warning is shown. A month of 300 households takes a tenth."""
+NEW_PRICE_AGE_MAX = timedelta(days=30)
+"""How long a supplier's price can cause a task. The office may well keep the default quotes."""
 
 
 def is_complete(settings: Settings, today: date) -> bool:
@@ -71,6 +75,7 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         detail = Message("Prices from the settings are billed only after a proposal.")
         path = "/network/proposals/new?kind=prices"
         tasks.append(Task(title, detail, Message("Propose"), path, "network"))
+    tasks += _list_quote_tasks(snapshot, now.date())
     if is_demo(office.folder):
         return tasks
     if not (restore := read_restore(office.folder)).is_reviewed:
@@ -140,3 +145,15 @@ def _check_backups(folder: Path, now: datetime, *, has_copy: bool) -> Iterator[T
     elif not has_copy and last is not None and now - last.made > age_max:
         detail = Message("The last one is from {day}.", day=last.made.astimezone(now.tzinfo).date())
         yield Task(Message("A backup is overdue"), detail, action, BACKUPS, "shield", "bad")
+
+
+def _list_quote_tasks(snapshot: Snapshot, today: date) -> Iterator[Task]:
+    histories = read_supplier_history(snapshot.office.folder)
+    recent = [
+        person
+        for person in snapshot.members
+        if any(day >= today - NEW_PRICE_AGE_MAX for day, _ in histories[person.id].entries)
+    ]
+    for finding in DefaultQuotes(snapshot.office).check_members(recent):
+        title = Message("Default quotes can shut members out")
+        yield Task(title, finding.message, Message("Review"), "/office/settings/market", "exchange")
