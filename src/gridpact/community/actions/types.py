@@ -86,8 +86,8 @@ class Action(ABC, Generic[Preview, Result]):
     waits_for_copy: ClassVar[bool] = False
     """Whether it ends only once the partners or the target, if any, hold a copy of the result."""
     outdated: ClassVar[Message] = Message(
-        "The records have changed since the preview, or this step is done already. "
-        "Look at the preview again."
+        "The data has changed since the preview, or this step is done already. Look at the "
+        "preview again."
     )
 
     @property

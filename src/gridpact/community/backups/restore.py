@@ -56,8 +56,8 @@ ENDED_ACCESS = Message(
 )
 LOST_DECISIONS = (
     Message(
-        "Mandates that were ended, bank accounts that were changed, and notices to leave. Enter "
-        "them again before the next direct debit or payout, or it will be wrong."
+        "Mandates that were ended, bank accounts that were changed, and notices of termination. "
+        "Enter them again before the next direct debit or payout, or it will be wrong."
     ),
     Message("Bank files that were withdrawn. Withdraw them again before you book statements."),
     Message(
@@ -192,8 +192,9 @@ def require_confirmed_restore(office: Office) -> None:
         )
         texts.append(
             Message(
-                "Later offers, contracts and notices are missing too. Ask the members for their "
-                "PDFs and e-mails, and record those steps again after confirming."
+                "Later offers, contracts and notices of termination are missing too. Ask the "
+                "members for their PDFs and e-mails, and record those steps again after "
+                "confirming."
             )
         )
     raise build_stop("restore_unconfirmed", [Problem(str(office.folder), text) for text in texts])
@@ -223,12 +224,12 @@ def require_complete_records(office: Office) -> None:
         or list_erased_members(office)
     ):
         text = Message(
-            "The ledger has entries that the office's records lack. Recover or reverse them "
+            "The ledger has entries that the office's database lacks. Recover or reverse them "
             "first; `{command}` lists them.",
             command=command_line("unrecorded", folder),
         ).in_browser(
             Message(
-                "The ledger has entries that the office's records lack. Recover or reverse them "
+                "The ledger has entries that the office's database lacks. Recover or reverse them "
                 "first; the to-do list leads to them."
             )
         )

@@ -262,7 +262,7 @@ def _explain_errors(folder: Path) -> Iterator[None]:
             yield
         except sqlite3.IntegrityError as error:
             text = Message(
-                "The office's records would contradict each other ({reason}). Nothing was changed.",
+                "The office's database would contradict itself ({reason}). Nothing was changed.",
                 reason=str(error),
             )
             raise InputError([Problem(str(folder), text)]) from error

@@ -103,15 +103,15 @@ def _check_position(folder: Path, store: LedgerStore, *, is_shared: bool) -> Ite
 def _describe_gaps(folder: Path, members: set[str], bills: LedgerBills) -> Iterator[Message]:
     if members:
         yield Message(
-            "The office's records lack members that the ledger has: {members}. "
-            "Put the missing files back, or restore the whole folder from a backup. If they "
-            "joined after the restored backup, import the latest member table again.",
+            "The office's database lacks members that the ledger has: {members}. Put the missing "
+            "files back, or restore the whole folder from a backup. If they joined after the "
+            "restored backup, import the latest member table again.",
             members=_list_names(members),
         )
     if bills.unrecorded:
         yield Message(
-            "The office's records lack invoices that the ledger has for {periods}. "
-            "Put the missing files back, or restore the whole folder from a backup.",
+            "The office's database lacks invoices that the ledger has for {periods}. Put the "
+            "missing files back, or restore the whole folder from a backup.",
             periods=_list_names({key.period for key in bills.unrecorded}),
         )
         yield Message(

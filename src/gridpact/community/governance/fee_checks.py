@@ -41,11 +41,11 @@ if TYPE_CHECKING:
 _RESERVED_BYTES = 256
 """Bytes of a transaction that are reserved for its sender, nonce and signature."""
 _UPGRADE = Message(
-    "These kinds of fee need rules 8. First propose `--rules 8`, and then the fees."
+    "These kinds of fee need rules version 8. First propose `--rules 8`, and then the fees."
 ).in_browser(
     Message(
-        "These kinds of fee need rules 8. First propose the new rules on the Ledger page, and "
-        "then the fees."
+        "These kinds of fee need rules version 8. First propose the new rules version on the "
+        "Ledger page, and then the fees."
     )
 )
 

@@ -59,9 +59,9 @@ def describe_move(proposal: MoveProposal) -> Iterator[Message]:
             day=date.fromisoformat(terms.first_day),
         )
         values = make_printable(join_terms(format_terms(terms)))
-        yield Message("Terms, in cents per kWh: {values}", values=values)
+        yield Message("Market terms, in cents per kWh: {values}", values=values)
         if market is not None:
-            yield Message("Rules: {values}", values=_join(_list_rules(market)))
+            yield Message("Market rules: {values}", values=_join(_list_rules(market)))
     if changes.certificates:
         scheme = make_printable(changes.certificates)
         yield Message("Issue green certificates under the scheme {scheme}", scheme=scheme)

@@ -135,7 +135,7 @@ def _describe(view: LedgerView, notice: Notice) -> Message:
         case NoticeKind.UNDOCUMENTED_BILL:
             return Message(
                 "A bill of {amount} for {member} was closed without a document, as for a "
-                "community-owned plant. Further such bills in a row raise no notice",
+                "community-owned plant. Further such bills in a row raise no change notice",
                 amount=Money(notice.amount_nano, view.genesis.currency),
                 member=member,
             )
@@ -198,7 +198,7 @@ def _describe_present_prices(view: LedgerView, notice: Notice) -> Message:
     terms = view.get(membership_key(member, market), Membership) or NO_MEMBERSHIP
     prices = {p.price_micro_per_kwh for p in terms.prices if p.until_s > midnight_s(notice.day)}
     if not prices:
-        return Message("The member now has no own price on these days")
+        return Message("The member now has no individual price on these days")
     amount_nano = sum(
         (get_own_price(terms, point.point, midnight_s(day)) or 0)
         * (point.allocated_wh + point.sold_wh)
@@ -227,9 +227,9 @@ def _describe_new_terms(notice: Notice, member: str | Message) -> Message:
             price=price,
         )
     if not notice.amount_nano:
-        return Message("An own price of {member} was removed or set to zero", member=member)
+        return Message("An individual price of {member} was removed or set to zero", member=member)
     return Message(
-        "The office entered an own price of up to {price} for {member}",
+        "The office entered an individual price of up to {price} for {member}",
         member=member,
         price=price,
     )

@@ -50,8 +50,8 @@ class OversightSummary:
         if self.may_confirm:
             return Message("The witness {name} confirms the readings", name=self.witness)
         return Message(
-            "The witness {name} has left or runs the office, so every day needs a release; "
-            "propose a new one",
+            "The witness {name} has left or runs the office, so a third validator must accept "
+            "each day's readings; propose a new witness",
             name=self.witness,
         )
 

@@ -108,7 +108,7 @@ class PendingSpan:
         if causes.isdisjoint((Cause.DIFFERENT, Cause.NOT_IN_FILES)):
             return None
         return Message(
-            "The witness's files contradict some of these readings, and a release accepts them "
+            "The witness's files contradict some of these readings, and you can only accept them "
             "all. Let the office correct them first, unless the grid operator has shown you that "
             "they are right."
         )

@@ -138,14 +138,13 @@ def describe_policy_changes(proposal: PolicyProposal, currency: str) -> Iterator
         ]
     for limit_nano in new.limit_nano:
         yield Message(
-            "Change the limit for bookings without a second validator from {old} to {new} per "
-            "member in 30 days",
+            "Change the approval threshold for bookings from {old} to {new} per member in 30 days",
             old=Money(next(iter(old.limit_nano), DEFAULT_LIMIT_NANO), currency),
             new=Money(limit_nano, currency),
         )
     for deputy in new.deputy:
         yield Message(
-            "Make {name} the deputy, who can read all of the office's records, with the key {key}",
+            "Make {name} the deputy, who can read the office's whole database, with the key {key}",
             name=deputy.name,
             key=deputy.public_key.hex(),
         )

@@ -68,7 +68,7 @@ _PRICES = {
 _TERMS = {
     **_PRICES,
     "carbon": Message("the grid's emission factor"),
-    "supplier_prices": Message("the supplier's prices that bind"),
+    "supplier_prices": Message("the supplier's prices that apply to trades"),
     "time_of_day": Message("the prices by time of day"),
 }
 
@@ -226,7 +226,8 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
         yield Message("Remove the validator {name}", name=name)
         if name == get_witness(view):
             yield Message(
-                "{name} is the witness, so every day needs a release until another one is named",
+                "{name} is the witness, so a third validator must accept each day's readings "
+                "until another witness is named",
                 name=name,
             )
     for change in changes.roles:
@@ -247,7 +248,7 @@ def _describe(view: StoreView, proposal: ChangeProposal) -> Iterator[Message]:
         else:
             yield Message("Give {name} the new key {key}", name=item.party, key=key)
     if changes.rules:
-        yield Message("Upgrade the rules to version {version}", version=changes.rules)
+        yield Message("Upgrade to rules version {version}", version=changes.rules)
 
 
 def _describe_terms(
@@ -273,7 +274,7 @@ def _describe_terms(
     for terms in replaced:
         if terms.start_s > changes.terms[0].start_s and terms.start_s not in kept:
             day = date.fromisoformat(terms.first_day)
-            yield Message("Cancel the terms that would start on {day}", day=day)
+            yield Message("Cancel the market terms that would start on {day}", day=day)
 
 
 def _list_values(terms: MarketTerms, zone: tzinfo, market: Market) -> dict[str, str | Message]:

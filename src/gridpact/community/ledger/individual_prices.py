@@ -107,7 +107,7 @@ def describe_changes(name: str, changes: Sequence[PriceChange]) -> Message:
         value = Message("{subject}: {new} (before: {old})", subject=days, new=new, old=old)
         parts.append(value)
     return Message(
-        "Own price of {name} on settled days, {changes}",
+        "Individual price of {name} on settled days, {changes}",
         name=name,
         changes=join_messages("; ", *parts),
     )

@@ -161,7 +161,7 @@ def describe_billing(settings: Settings, members: Sequence[Member]) -> Iterator[
     """Say how many members are debited, and which tariffs are spare. Neither is a mistake."""
     debited = [member for member in members if member.mandate]
     if debited and not settings.general_profile.sepa:
-        yield Message("mandates are not used: in this country, all members pay by transfer")
+        yield Message("mandates are not used: in this country, all members pay by bank transfer")
     elif debited and settings.sender.creditor_id:
         yield Message(
             "{debited} of {members} members pay by direct debit",

@@ -50,7 +50,7 @@ _FEE_GROUP = re.compile(
 _TERMS = {
     "participation": re.compile(r"participation factor|teilnahme ?faktor"),
     "share": re.compile(r"(fixed|static) share|(fester|fixer|statischer) anteil"),
-    "price": re.compile(r"\bown price|eigener preis"),
+    "price": re.compile(r"\b(own|individual) price|(eigener|individueller) preis"),
 }
 """Patterns of other names for a point's terms, such as the labels of the member form, by field."""
 

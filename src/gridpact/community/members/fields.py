@@ -55,7 +55,7 @@ POINT_LABELS = {
     "percent": Message("Participation factor"),
     "share": Message("Fixed share"),
     "tariff": Message("Tariff"),
-    "price": Message("Own price"),
+    "price": Message("Individual price"),
 }
 LABELS = MEMBER_LABELS | SITE_LABELS | POINT_LABELS
 VAT_FROM, GROUP_FROM, PRICE_FROM = "vat_from", "group_from", "price_from"

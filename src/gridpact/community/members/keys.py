@@ -121,7 +121,7 @@ def plan_suspension(office: Office, person: Person, *, is_lifted: bool) -> Task:
     is_shared = len(get_seats(office.genesis, office.view).active) > 1
     if is_shared and office.rules_version < SUSPENSION_SINCE:
         text = Message(
-            "Suspending a key needs rules {version}. Propose them to the validators first.",
+            "Suspending a key needs rules version {version}. Propose it to the validators first.",
             version=SUSPENSION_SINCE,
         )
         raise InputError([Problem("", text)])

@@ -21,7 +21,7 @@ KIND_LABELS: dict[Kind, Message] = {
     "address": Message("Postal address"),
     "email": Message("E-mail address"),
     "bank": Message("Bank account", context="change request"),
-    "notice": Message("Notice", context="membership"),
+    "notice": Message("Notice of termination", context="membership"),
 }
 
 

@@ -351,8 +351,8 @@ class MemberReader:
             return Mandate(find_row(rows, "mandate").text("mandate"), signed)
         self._warnings.append(
             Message(
-                "{name} has a mandate date but pays by transfer. A direct debit needs an IBAN "
-                "and, if the table has payment methods, the method CORE.",
+                "{name} has a mandate date but pays by bank transfer. A direct debit needs an "
+                "IBAN and, if the table has payment methods, the method CORE.",
                 name=party.name,
             )
         )

@@ -157,7 +157,9 @@ def _describe(office: Office, excess: Excess, request: ApprovalRequest | None) -
         names.get(excess.member, excess.member), excess.booking, office.settings.currency
     )
     if request is None:
-        state = Message("This exceeds the limit, so another validator must approve it.")
+        state = Message(
+            "This exceeds the approval threshold, so another validator must approve it."
+        )
     elif is_rejected(office.genesis, office.view, request):
         state = Message(
             "It was rejected by {validators}. Take the manual row or booking back, or ask a "

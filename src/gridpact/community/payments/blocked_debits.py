@@ -81,9 +81,9 @@ class DebitForecast:
                         yield Finding("debit_blocked", Level.WARNING, text)
                 elif row := self._find_final_return(bill.member):
                     text = Message(
-                        "The invoice of {name} asks for a transfer, because a direct debit was "
-                        "returned on {day} ({reason}). Invoices are collected again if they are "
-                        "issued after you enter a new mandate or another IBAN.",
+                        "The invoice of {name} asks for a bank transfer, because a direct debit "
+                        "was returned on {day} ({reason}). Invoices are collected again if they "
+                        "are issued after you enter a new mandate or another IBAN.",
                         name=draft.member.name,
                         day=row.day,
                         reason=row.reason,

@@ -180,7 +180,7 @@ def skip_carried(office: Office, orders: Sequence[Order]) -> tuple[list[Order], 
                 continue
             text = Message(
                 "{amount} was carried forward, but no further invoice is expected. Send a "
-                "reminder, which asks for a transfer, or write the amount off.",
+                "reminder, which asks for a bank transfer, or write the amount off.",
                 amount=Money(due.cents * NANO_PER_CENT, office.settings.currency),
             )
             problems.append(Problem(locate(due.item), text, "debit_not_announced"))
@@ -264,7 +264,7 @@ def hold_payouts_to_debtors(
             amount=Money(-item.open_cents * NANO_PER_CENT, office.settings.currency),
             reason=reason,
             remedy=Message("To pay it anyway, run `{command}`.", command=command).in_browser(
-                Message("To pay it anyway, release it under Open amounts.")
+                Message("To pay it, choose “Pay out anyway” under Open amounts.")
             ),
         )
         problems.append(Problem(locate(item), text, PAYOUT_HELD))

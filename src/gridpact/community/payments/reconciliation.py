@@ -141,7 +141,7 @@ class Reconciliation:
         if document is None:
             return None
         return Message(
-            "{number} is settled directly with {seller}, not through the organiser. Forward or "
+            "{number} is payable directly to {seller}, not through the organiser. Forward or "
             "return any money that you received for it. Then book both bank entries as being for "
             "no invoice, so that they cancel out.",
             number=document.number,

@@ -139,21 +139,21 @@ def explain_wait_for_final_values(
         return []
     reasons = describe_preliminary(office, people, period)
     remedy = Message(
-        "Import the grid operator's final values for these days, then close the period. To bill "
-        "the provisional values now and correct them on the next invoices, set "
+        "Import the grid operator's definitive readings for these days, then close the period. To "
+        "bill the provisional readings now and correct them on the next invoices, set "
         "wait_for_final_values = false in {file}.",
         file=SETTINGS,
     ).in_browser(
         Message(
-            "Import the grid operator's final values. To bill now and correct later, "
-            "turn off “Bill only final readings” in the settings."
+            "Import the grid operator's definitive readings. To bill now and correct later, turn "
+            "off “Bill only definitive readings” in the settings."
         )
     )
     remedies = [remedy]
     if office.settings.local_rules.lasting_provisional_values:
         text = Message(
             "Some grid operators mark every allocation as provisional, and never send a "
-            "final one. If yours does, turn the setting off and leave it off."
+            "definitive one. If yours does, turn the setting off and leave it off."
         )
         remedies.append(text)
     return [*reasons, *remedies] if reasons else []
@@ -163,9 +163,10 @@ def describe_ignored(ignored: Mapping[date, list[str]]) -> Iterator[Message]:
     """Describe the days whose stored final values were kept in place of provisional ones."""
     for first, last, names in spans_of(ignored):
         yield Message(
-            "{first} already has final values for {names}; the provisional ones were ignored.",
-            "{count} days from {first} on already have final values for {names}; the provisional "
-            "ones were ignored.",
+            "{first} already has definitive readings for {names}; the provisional ones were "
+            "ignored.",
+            "{count} days from {first} on already have definitive readings for {names}; the "
+            "provisional ones were ignored.",
             count=(last - first).days + 1,
             first=first,
             names=", ".join(names),

@@ -58,8 +58,8 @@ def require_carbon_rules(office: Office, where: str) -> None:
     is_shared = len(get_seats(office.genesis, office.view).active) > 1
     if is_shared and office.rules_version < FUELS_SINCE:
         text = Message(
-            "Fuels and series of carbon intensities need version {version} of the ledger's rules. "
-            "Propose to the validators to raise the rules first.",
+            "Fuels and series of carbon intensities need rules version {version}. Propose it to "
+            "the validators first.",
             version=FUELS_SINCE,
         )
         raise build_stop("rules_too_old", [Problem(where, text)])

@@ -215,7 +215,8 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
             "Trading was stopped for a move. Ask the administrator to finish or undo it."
         ),
         "phases": Message(
-            "The operator has not finished the slots. Start its node: `{command}`", command=node
+            "The market operator has not finished the slots. Start its node: `{command}`",
+            command=node,
         ).in_browser(
             Message("The market has not finished these days. Keep the server unlocked and running.")
         ),
@@ -239,7 +240,8 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
             Message("All readings are imported. They become final on {time}.", time=final)
         ),
         "deadline": Message(
-            "The operator's node waits for later readings and carbon figures until {day}, {time}.",
+            "The market operator's node waits for later readings and carbon figures until {day}, "
+            "{time}.",
             day=final.date(),
             time=f"{final:%H:%M}",
         ).in_browser(
@@ -248,12 +250,12 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
             )
         ),
         "unbalanced": Message(
-            "The ledger's records of the members do not add up. Check it with `{command}`.",
+            "The ledger's entries for the members do not add up. Check it with `{command}`.",
             command=shlex.join(["gridpact", "ledger", "audit", str(office.folder)]),
         ).in_browser(
             Message(
-                "The ledger's records of the members do not add up. Run an audit on the "
-                "Ledger page."
+                "The ledger's entries for the members do not add up. Run an audit on the Ledger "
+                "page."
             )
         ),
     }[reason]

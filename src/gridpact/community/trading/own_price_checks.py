@@ -47,8 +47,8 @@ def list_binding_prices(office: Office, terms: MarketTerms) -> Iterator[Finding]
                 day=date.fromisoformat(terms.first_day),
                 name=person.member.name,
                 unit=get_price_unit(office.settings.currency),
-                retail=texts["retail"] or Message("as in the terms"),
-                feed_in=texts["feed_in"] or Message("as in the terms"),
+                retail=texts["retail"] or Message("as in the market terms"),
+                feed_in=texts["feed_in"] or Message("as in the market terms"),
             )
             yield Finding("supplier_prices_bind", Level.NOTE, text)
 
@@ -78,9 +78,9 @@ def check_lost_prices(office: Office) -> Iterator[Finding]:
     ]
     if names and find_binding_terms(office.view):
         text = Message(
-            "The restored records lack the latest supplier's prices of {names}. These prices "
-            "still hold for trades, but some comparisons lack them, and they cannot follow a "
-            "change of VAT. Ask these members to enter them again.",
+            "The restored data lacks the latest supplier's prices of {names}. These prices still "
+            "hold for trades, but some comparisons lack them, and they cannot follow a change of "
+            "VAT. Ask these members to enter them again.",
             names=", ".join(names),
         )
         yield Finding("supplier_prices_lost", Level.WARNING, text)

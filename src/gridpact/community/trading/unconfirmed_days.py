@@ -123,7 +123,7 @@ def check_released_days(office: Office, period: str) -> list[Finding]:
             ]
             pending = PendingMember(member, item.digest, item.status, points, False, [])
             days.append(PendingDay(day.isoformat(), [pending]))
-    note = Message("A third validator has released these readings.")
+    note = Message("A third validator has accepted these readings.")
     texts = (join_messages(" ", text, note) for text in describe_causes(office, days))
     return list_findings("released_readings_differ", Level.WARNING, texts)
 

@@ -93,7 +93,7 @@ def _explain(office: Office, cause: Cause, points: Message) -> Message:
         ),
         Cause.REPLACED: Message(
             "Trades were settled with unconfirmed readings of {points}, which have changed since. "
-            "This needs a release, even if the witness confirms the new readings.",
+            "A third validator must accept this, even if the witness confirms the new readings.",
             points=points,
         ),
     }[cause]
@@ -102,18 +102,19 @@ def _explain(office: Office, cause: Cause, points: Message) -> Message:
 def _advise_release(office: Office, days: Sequence[PendingDay]) -> Message:
     if not (releasers := list_releasers(office.genesis, office.view)):
         return Message(
-            "No third validator can release these days. Admit one, or remove the witness."
+            "No third validator can accept the readings of these days. Admit one, or remove the "
+            "witness."
         )
     names = [days[0].day] if len(days) == 1 else sorted({item.day[:7] for item in days})
     commands = (f"`gridpact validator approval approve FOLDER {name}`" for name in names)
     return Message(
-        "To bill these readings as they are, ask a third validator ({validators}) to release them "
+        "To bill these readings as they are, ask a third validator ({validators}) to accept them "
         "in its own folder: {commands}",
         validators=", ".join(releasers),
         commands=", ".join(commands),
     ).in_browser(
         Message(
-            "To bill these readings as they are, ask a third validator ({validators}) to release "
+            "To bill these readings as they are, ask a third validator ({validators}) to accept "
             "them on its Approvals page.",
             validators=", ".join(releasers),
         )

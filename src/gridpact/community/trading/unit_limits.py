@@ -70,7 +70,7 @@ def plan_rating(office: Office, person: Person, site: Site) -> Iterator[Task | M
             yield Task(Kind.RATING, SetRating(person.id, 0), rating, f"power of {name}")
     elif site.battery_w:
         yield Message(
-            "The battery of {name} is not registered. Upgrade the ledger's rules to version "
+            "The battery of {name} is not registered. Upgrade the ledger to rules version "
             "{version}, and enter it again.",
             name=name,
             version=RATING_SINCE,

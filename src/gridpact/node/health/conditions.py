@@ -165,7 +165,7 @@ def _check_stopped(home: Path) -> Iterator[Condition]:
 def _check_running(node: NodeState) -> Iterator[Condition]:
     if not node.has_quorum:
         message = Message("Too few validators are reachable to commit a block.")
-        remedy = Message("Check this computer's network, and call the other operators.")
+        remedy = Message("Check this computer's network, and call the other administrators.")
         yield Condition("no-quorum", message, remedy)
     if node.is_rolled_back:
         yield _describe_rollback()
@@ -173,14 +173,14 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
         message = Message("This validator stays behind its peers and receives no blocks.")
         remedy = Message(
             "Run `gridpact validator doctor FOLDER`. Read the node's log, and ask the other "
-            "operators whether theirs drop its messages."
+            "administrators whether theirs drop its messages."
         )
         yield Condition("behind", message, remedy)
     elif node.has_quorum and node.stalled_s >= STALLED_AFTER_S:
         message = Message("The validators are connected, but commit no waiting transactions.")
         remedy = Message(
-            "Have every operator run `gridpact validator doctor FOLDER`, which compares keys, "
-            "clocks and versions, and read the node's log."
+            "Have every administrator run `gridpact validator doctor FOLDER`, which compares "
+            "keys, clocks and versions, and read the node's log."
         )
         yield Condition("stalled", message, remedy)
     elif node.has_quorum and not node.is_well:
@@ -192,7 +192,7 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
             "A validator is running, but cannot vote: {names}.", names=", ".join(node.non_voters)
         )
         remedy = Message(
-            "It does not count towards the quorum. Its operator finds the reason with "
+            "It does not count towards the quorum. Its administrator finds the reason with "
             "`gridpact validator doctor FOLDER`."
         )
         yield Condition("non-voting", message, remedy, validators=node.non_voters)
@@ -201,8 +201,8 @@ def _check_running(node: NodeState) -> Iterator[Condition]:
             "A second copy of a validator is running: {names}.", names=", ".join(node.copies)
         )
         remedy = Message(
-            "Its operator must stop one copy. If no second one is known, the keys are stolen, and "
-            "the validator must be replaced."
+            "Its administrator must stop one copy. If no second one is known, the keys are "
+            "stolen, and the validator must be replaced."
         )
         yield Condition("second-copy", message, remedy)
 
@@ -222,7 +222,7 @@ def _check_evidence(home: Path, state: StoredState, node: NodeState | None) -> I
             "A validator has signed conflicting blocks: {names}.", names=", ".join(sorted(names))
         )
         remedy = Message(
-            "Its operator must stop all copies but one and run `gridpact validator signer rotate "
-            "FOLDER`. Otherwise remove the validator."
+            "Its administrator must stop all copies but one and run `gridpact validator signer "
+            "rotate FOLDER`. Otherwise remove the validator."
         )
         yield Condition("double-signing", message, remedy)

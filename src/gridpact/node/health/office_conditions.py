@@ -35,7 +35,7 @@ def _check_copy(home: Path, state: StoredState) -> Iterator[Condition]:
     has_bookings = bool(state.store.keys_with_prefix("bookings/"))
     is_new = copy.state == "missing" and not has_bookings
     if copy.is_stale(time.time()) and not is_new:
-        message = Message("The copy of the office's records is not current.")
+        message = Message("The copy of the office's database is not current.")
         remedy = Message("`gridpact community copy FOLDER` shows the reason and the remedy.")
         yield Condition("stale-copy", message, remedy)
     deputy = get_deputy(state.genesis, state)
@@ -91,10 +91,10 @@ def check_readings(state: StoredState) -> Iterator[Condition]:
             count=len(days),
         )
         remedy = Message(
-            "The office corrects them, or a third validator releases them; see "
-            "`gridpact validator approval list FOLDER`."
+            "The office corrects them, or a third validator accepts them; see `gridpact validator "
+            "approval list FOLDER`."
         ).in_browser(
-            Message("The office corrects them, or a third validator releases them under Approvals.")
+            Message("The office corrects them, or a third validator accepts them under Approvals.")
         )
         yield Condition("readings-disputed", message, remedy)
 
@@ -114,12 +114,12 @@ def check_notices(state: StoredState) -> Iterator[Condition]:
             count=count,
         )
         remedy = Message(
-            "A partner asks the office for its evidence, and acknowledges the notices; see "
+            "A partner asks the office for its evidence, and acknowledges the change notices; see "
             "`gridpact validator approval list FOLDER`."
         ).in_browser(
             Message(
-                "A partner asks the office for its evidence, and acknowledges the notices under "
-                "Approvals."
+                "A partner asks the office for its evidence, and acknowledges the change notices "
+                "under Approvals."
             )
         )
         yield Condition("notices-open", message, remedy)
@@ -133,7 +133,12 @@ def _check_witness(state: StoredState) -> Iterator[Condition]:
             name=witness,
         )
         remedy = Message(
-            "Every day needs a release until the validators name another witness with "
-            "`gridpact validator proposal new FOLDER --witness NAME`."
-        ).in_browser(Message("Every day needs a release until a proposal names another witness."))
+            "A third validator must accept each day's readings until the validators name another "
+            "witness with `gridpact validator proposal new FOLDER --witness NAME`."
+        ).in_browser(
+            Message(
+                "A third validator must accept each day's readings until a proposal names another "
+                "witness."
+            )
+        )
         yield Condition("witness-ineligible", message, remedy)

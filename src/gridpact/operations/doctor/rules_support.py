@@ -49,13 +49,13 @@ class RulesSupport:
         """Name the validators."""
         releases = [f"{name} (gridpact {software})" for name, software in self.outdated.items()]
         outdated = Message(
-            "The software of {names} lacks rules {version}.",
+            "The software of {names} lacks rules version {version}.",
             names=", ".join(releases),
             version=self.version,
         )
         unreachable = Message(
-            "{names} does not answer, and may lack rules {version}.",
-            "{names} do not answer, and may lack rules {version}.",
+            "{names} does not answer, and may lack rules version {version}.",
+            "{names} do not answer, and may lack rules version {version}.",
             count=len(self.unreachable),
             names=", ".join(self.unreachable),
             version=self.version,
@@ -69,8 +69,8 @@ class RulesSupport:
         if not (self.outdated or self.unreachable):
             return None
         effect = Message(
-            "A validator with older software stops when the new rules take effect, and continues "
-            "after its upgrade."
+            "A validator with older software stops when the new rules version takes effect, and "
+            "continues after its upgrade."
         )
         return join_messages(" ", self.describe(), effect)
 

@@ -95,7 +95,7 @@ class CarbonMap:
             return canvas.place(anchor, lines, f"level-{_grade(grams)}", may_cover=is_end)
 
         labels = [
-            place(plan.feeder.end, translator.gettext("Operator's grid"), self.feeder),
+            place(plan.feeder.end, translator.gettext("Distribution grid"), self.feeder),
             place(plan.station, translator.gettext("Station"), self.station),
         ]
         rings = [plan.sites[member].centre for member in self.marked]

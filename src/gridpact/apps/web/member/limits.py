@@ -194,7 +194,7 @@ def read_prices(form: Form, limits: Limits) -> dict[str, int | None]:
         if quote is None or limit is None or quote == limits.prices[quote_key]:
             continue  # A new limit overrules a stored quote.
         if tighter(quote, limit) != quote:
-            message = Message("Your limit excludes this price. Change one of them.")
+            message = Message("Your price limit excludes this price. Change one of them.")
             form.reject(f"full_{quote_key}", message)
     # The page has no fields for prices without charges.
     form.problems += [form.errors.pop(key) for key in prices if key in form.errors]

@@ -180,10 +180,12 @@ def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
 def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due) -> PaymentState:
     amount = _to_money(abs(due.cents), document)
     if due.waits_for:
-        detail = Message("{amount} will be set off against the new document", amount=amount)
+        detail = Message(
+            "{amount} will be set off against the new invoice or credit note", amount=amount
+        )
         return PaymentState(_OPEN, "wait", [detail])
     if due.carried_from:
-        detail = Message("{amount} is added to your next document", amount=amount)
+        detail = Message("{amount} is added to your next invoice or credit note", amount=amount)
         return PaymentState(Message("Carried forward"), "", [detail])
     # A payment may have come since the bank's last statement, so the calendar does not decide.
     is_late = snapshot.booked_until is not None and due.item.due < snapshot.booked_until

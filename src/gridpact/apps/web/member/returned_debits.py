@@ -58,7 +58,7 @@ def describe_return(returned: MemberReturn, amount: Money, due: date) -> list[Me
         case "ask_bank":
             step = Message(
                 "The office will ask the bank, and then debit {amount} again or ask you for a "
-                "transfer. Please do not transfer it yet.",
+                "bank transfer. Please do not transfer it yet.",
                 amount=amount,
             )
         case "approval":

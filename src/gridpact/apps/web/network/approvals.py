@@ -63,10 +63,10 @@ def _release(request: WebRequest, form: Form, name: str) -> Message:
     folder, key = get_context(request).folder.path, open_duty_key(request)
     span = oversight.plan_release(folder, key, name, form.values.get("last", ""))
     if span.fingerprint != form.values.get("shown"):
-        text = Message("These readings have changed, so nothing was released. Look at them again.")
+        text = Message("These readings have changed, so nothing was accepted. Look at them again.")
         raise InputError([Problem("", text)])
     oversight.release_readings(folder, key, span)
-    return Message("Your release is recorded.")
+    return Message("Your acceptance is recorded.")
 
 
 def _acknowledge(request: WebRequest, form: Form, name: str) -> Message:

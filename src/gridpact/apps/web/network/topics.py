@@ -191,7 +191,7 @@ def describe_topic(topic: Topic, context: RequestContext) -> Message:
     plain = {
         Subject.FINAL_DAY: Message("{time} is final", time=time),
         Subject.ELECTION: Message("Election result confirmed"),
-        Subject.RELEASE: Message("Readings of {day} released by a partner", day=time),
+        Subject.RELEASE: Message("Readings of {day} accepted by a partner", day=time),
         # Only the payload tells whether the witness has found differences, and that is not public.
         Subject.CONFIRMATION: Message("Readings of {day} checked by the witness", day=time),
         Subject.CLEARING: Message("{time} cleared", time=time),

@@ -79,7 +79,7 @@ def read_consent(form: Form, mandate: str) -> str:
         form.values["consent"] = ""
         form.problems.append(Message("The terms of payment have changed. Please read them again."))
     elif not form.read_flag("consent"):
-        form.reject("consent", Message("Agree to the mandate, or choose payment by transfer."))
+        form.reject("consent", Message("Agree to the mandate, or choose payment by bank transfer."))
     return mandate
 
 

@@ -32,7 +32,7 @@ def unpack_first_good(
             if isinstance(error, DamagedCopyError):
                 reason = Message("A part of it is missing or damaged.")
             text = Message(
-                "The generation of {time} cannot be restored. {reason}",
+                "The daily version of {time} cannot be restored. {reason}",
                 time=head.made.astimezone(),
                 reason=reason,
             )

@@ -50,7 +50,7 @@ class ReleaseFiles(Action[list[Path], int]):
     """Let the invoices, SEPA files and exports that are not copied yet leave the office."""
 
     name = "release-files"
-    title = Message("Releasing files without a copy")
+    title = Message("Sending files without a copy")
 
     def plan(self, office: Office, today: date) -> Plan[list[Path]]:
         """List the files that are held back, unless the partners have removed this office."""
@@ -70,10 +70,10 @@ class ReleaseFiles(Action[list[Path], int]):
             store = open_awaited_store(folder, status)
             store.write_state(RELEASED, names.union(store.read_state(RELEASED, set[str]) or ()))
         if names and not preview:
-            return ActionOutcome(0, Message("Exports were released without a copy."))
+            return ActionOutcome(0, Message("Exports were sent without a copy."))
         summary = Message(
-            "{count} file was released without a copy.",
-            "{count} files were released without a copy.",
+            "{count} file was sent without a copy.",
+            "{count} files were sent without a copy.",
             count=len(preview),
         )
         return ActionOutcome(len(preview), summary, is_idle=not preview)
@@ -86,13 +86,13 @@ def check_release(folder: Path) -> list[Finding]:
     if not status.target:
         warning = Message(
             "Members can be debited twice if a partner has taken over the office, or does so "
-            "later. This folder may not know of a takeover, so ask the partners before you "
-            "upload or send a released file."
+            "later. This folder may not know of a takeover, so ask the partners before you upload "
+            "or send any of these files."
         )
     elif status.state == "diverged":
         warning = Message(
-            "If the community continues in another folder, a released file can use a number or "
-            "debit a member twice."
+            "If the community continues in another folder, a file sent without a copy can use a "
+            "number or debit a member twice."
         )
     else:
         warning = Message(
@@ -131,7 +131,7 @@ class ReplaceCopy(Action[None, None]):
         if read_partner_status(folder) is not None:
             replace_copy(session.office, session.key)
         update_target(folder, is_decided=True)
-        return ActionOutcome(None, Message("The copy gets this folder's records."))
+        return ActionOutcome(None, Message("The copy gets this folder's data."))
 
 
 @dataclass(frozen=True)
@@ -140,7 +140,7 @@ class ChooseTarget(Action[None, None]):
 
     target: Target | None
     name = "choose-target"
-    title = Message("Choosing the target of the copy")
+    title = Message("Choosing the copy destination")
 
     def plan(self, office: Office, today: date) -> Plan[None]:
         """Check the choice, without contacting the target."""
@@ -169,7 +169,7 @@ class ChooseTarget(Action[None, None]):
         office, folder = session.office, session.office.folder
         if self.target is None:
             detach_target(folder)
-            return ActionOutcome(None, Message("The community has no target for its copy now."))
+            return ActionOutcome(None, Message("The community has no copy destination now."))
         require_working(self.target)
         last = read_choice(folder)
         choice = Choice(self.target, last.identity if last else office.genesis_hash)
@@ -179,7 +179,7 @@ class ChooseTarget(Action[None, None]):
         summary = Message("The community is now copied to {target}.", target=self.target.address)
         text = Message(
             "Only the latest recovery code opens the copy. Keep it away from this computer, "
-            "together with the target's address and login."
+            "together with the copy destination's address and login."
         )
         findings = [*check_target(folder), *check_damage(folder)]
         return ActionOutcome(
@@ -205,7 +205,9 @@ def check_choice(folder: Path, target: Target) -> list[Finding]:
 
 def check_disk(folder: Path, target: Path) -> list[Finding]:
     """Warn if the place for a copy or for backups is on the community's own file system."""
-    text = Message("The target is on the same disk as the community, and would be lost with it.")
+    text = Message(
+        "The copy destination is on the same disk as the community, and would be lost with it."
+    )
     is_same_disk = _find_disk(target.resolve()) == _find_disk(folder.resolve())
     return list_findings("target_on_same_disk", Level.WARNING, [text] if is_same_disk else [])
 

@@ -52,8 +52,8 @@ def repair_files(folder: Path, unlock_office: Callable[[], SigningKey]) -> Messa
             )
             if not status.target:
                 text = Message(
-                    "The office's database is damaged, and cannot be replaced alone. Continue with "
-                    "the partners' records: `{command}`.",
+                    "The office's database is damaged, and cannot be replaced alone. Continue "
+                    "with the partners' copy: `{command}`.",
                     command=command_line("takeover", folder),
                 )
             raise build_stop("records_damaged", [Problem(str(folder), text)])

@@ -189,9 +189,9 @@ def stage_copy(folder: Path, target: Target, code: str, day: date | None = None)
         with closing(TargetStore(storage, name)) as remote:
             head, failures = _unpack_first_good(remote, wanted, key, restoration)
         if head is None:
-            text = Message("The copy has no intact generation of that day or an earlier one.")
+            text = Message("The copy has no intact daily version of that day or an earlier one.")
             if day is None:
-                text = Message("The copy has no intact generation. Restore a backup instead.")
+                text = Message("The copy has no intact daily version. Restore a backup instead.")
             problems = [Problem("", item) for item in (text, *failures[:3])]
             raise build_stop("copy_damaged", problems)
         zone = _describe(restoration).settings.zone
@@ -202,7 +202,7 @@ def stage_copy(folder: Path, target: Target, code: str, day: date | None = None)
         restoration.key = key if key.public == public_key(restoration.staging / KEY) else None
         restoration.findings += list_findings("generation_skipped", Level.WARNING, failures)
         if not (restoration.is_newest or failures or day):
-            text = Message("A newer generation is damaged, or needs a later recovery code.")
+            text = Message("A newer daily version is damaged, or needs a later recovery code.")
             restoration.findings.append(Finding("generation_skipped", Level.WARNING, text))
         return restoration
 
@@ -288,7 +288,7 @@ def _find_copy(
         for content in dict.fromkeys(item.head.recovery_file for item in reversed(heads) if item):
             with suppress(InputError):
                 return name, heads, open_recovery_file(content, code)
-    text = Message("This code opens no copy at this target. Enter the office's latest code.")
+    text = Message("This code opens no copy at this destination. Enter the office's latest code.")
     raise build_stop("copy_locked", [Problem("code", text)])
 
 

@@ -112,7 +112,7 @@ def take_over(
         renewed = 0 if key.public == head.office_key else _renew_member_keys(office, key)
         code = new_code(folder / KEY, passphrase)
         confirm_restore(office, is_takeover=True)
-        summary = Message("The office continues here with the partners' copy of its records.")
+        summary = Message("The office continues here with the partners' copy of its database.")
         log_event(office, "takeover", Message("Taking over the office"), summary)
         replace_copy(office, key)
         (folder / NEW_KEY).unlink(missing_ok=True)

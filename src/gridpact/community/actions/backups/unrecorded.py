@@ -125,8 +125,8 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
         ]
         for number, document in recovery.waiting.items():
             text = Message(
-                "{number} of {name} takes over an amount that the records lack. Enter the member's "
-                "opening balance again, and then repeat the recovery with the PDFs.",
+                "{number} of {name} takes over an amount that the office's database lacks. Enter "
+                "the member's opening balance again, and then repeat the recovery with the PDFs.",
                 number=number,
                 name=document.member.name,
             )
@@ -164,10 +164,10 @@ class RecoverDocuments(Action[tuple[list[ReceivedPdf], list[UnrecordedEntry]], l
         for key in lost:
             if key in accepted:
                 text = Message(
-                    "{id} was not accepted, because the records give no such documents, or their "
-                    "date is unknown. Decide the member's earlier entries, repeat the changes and "
-                    "manual rows since the backup, state the date or attach the PDFs. Reverse it "
-                    "only if the office did not issue it.",
+                    "{id} was not accepted, because the office's database gives no such "
+                    "documents, or their date is unknown. Decide the member's earlier entries, "
+                    "repeat the changes and manual rows since the backup, state the date or "
+                    "attach the PDFs. Reverse it only if the office did not issue it.",
                     id="/".join(key),
                 )
                 yield Finding("entry_not_accepted", Level.WARNING, text)

@@ -123,8 +123,8 @@ def check_unknown_rows(office: Office, bills: Sequence[ClosedBill]) -> Iterator[
             if line.type == "manual" and line.adjustment and line.adjustment.key == UNKNOWN_ROW:
                 text = Message(
                     "The replacement of {number} ({name}) leaves out “{text}” ({amount}), because "
-                    "the records do not have that row. If the amount is still due, first recover "
-                    "the document from its PDF or add a manual row.",
+                    "the office's database does not have that row. If the amount is still due, "
+                    "first recover the document from its PDF or add a manual row.",
                     number=document.number,
                     name=document.member.name,
                     text=line.what,

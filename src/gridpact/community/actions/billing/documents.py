@@ -346,7 +346,7 @@ class SaveDesign(DirectAction[None]):
     logo: bytes = b""
     name = "design"
     needs_key = False
-    title = Message("Changing the logo and texts of documents")
+    title = Message("Changing the logo and texts of invoices and credit notes")
 
     def apply(self, session: Session, preview: None) -> ActionOutcome[None]:
         """Store the design."""

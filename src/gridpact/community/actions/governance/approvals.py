@@ -34,7 +34,7 @@ def answer_request(
     """
     if not approves and (names_days(request_id) or names_notices(request_id)):
         text = Message(
-            "Readings and notices cannot be rejected. They wait until they are approved."
+            "Readings and change notices cannot be rejected. They wait until they are approved."
         )
         raise InputError([Problem(request_id, text)])
     wait_until_current(folder / LEDGER)  # The office may have sent the request a moment ago.

@@ -65,7 +65,7 @@ def plan_release(folder: Path, key: SigningKey, name: str, last_day: str = "") -
         _find_releaser(view, key, name)
         days = select_pending_days(view, bounds)
     if not days:
-        raise InputError([Problem(name, Message("No readings of these days wait for a release."))])
+        raise InputError([Problem(name, Message("No readings of these days wait to be accepted."))])
     return PendingSpan(days)
 
 
@@ -104,7 +104,8 @@ def plan_acknowledgement(
         notices = [n for n in summarize_notices(view) if ALL_NOTICES in names or n.id in names]
     if not notices:
         text = Message(
-            "No such notice is open. It may have been acknowledged, or replaced by a newer one."
+            "No such change notice is open. It may have been acknowledged, or replaced by a newer "
+            "one."
         )
         raise InputError([Problem(", ".join(names), text)])
     return notices
@@ -142,23 +143,23 @@ def _parse_bounds(name: str, last_day: str) -> tuple[str, str]:
 def _find_releaser(view: StoreView, key: SigningKey, where: str) -> str:
     validator, releasers = find_seat(view, key.public), list_releasers(view.genesis, view)
     if not (witness := get_witness(view)):
-        text = Message("No witness is named, so readings need no release.")
+        text = Message("No witness is named, so readings need not be accepted.")
     elif validator is not None and validator in releasers:
         return validator
     elif not releasers:
         text = Message(
-            "Only a validator that is neither the office's nor the witness can release readings, "
+            "Only a validator that is neither the office's nor the witness can accept readings, "
             "and there is none. Admit one, or remove the witness by proposal."
         )
     elif validator == witness:
         text = Message(
-            "The witness cannot release readings; it confirms those that its files have. Ask one "
+            "The witness cannot accept readings; it confirms those that its files have. Ask one "
             "of these validators: {names}.",
             names=", ".join(releasers),
         )
     else:
         text = Message(
-            "Only a validator that is neither the office's nor the witness can release readings. "
+            "Only a validator that is neither the office's nor the witness can accept readings. "
             "Ask one of these: {names}.",
             names=", ".join(releasers),
         )
@@ -169,7 +170,8 @@ def _find_partner(view: StoreView, key: SigningKey) -> str:
     validator, partners = find_seat(view, key.public), list_approvers(view.genesis, view)
     if validator is None or validator not in partners:
         text = Message(
-            "Only a validator that does not run the office can acknowledge a notice: {names}.",
+            "Only a validator that does not run the office can acknowledge a change notice: "
+            "{names}.",
             names=", ".join(partners) or "-",
         )
         raise InputError([Problem("", text)])

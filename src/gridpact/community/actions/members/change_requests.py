@@ -240,7 +240,7 @@ def _find_pending(office: Office, number: int, member_id: str | None = None) -> 
 
 def _require_not_in_effect(case: Case) -> None:
     if is_in_effect(case.request, case.person.member):
-        text = Message("The office's records already have this change, so it can only be approved.")
+        text = Message("The office's database already has this change, so it can only be approved.")
         raise build_stop("request_in_effect", [Problem("", text)])
 
 

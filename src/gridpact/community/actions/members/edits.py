@@ -259,7 +259,7 @@ class EraseMember(Action[Person, Erasure]):
         ]
         for path in list_unerased_folders(session.office):
             text = Message(
-                "{folder} has earlier records, which erasure does not reach. Delete it.",
+                "{folder} has earlier data, which erasure does not reach. Delete it.",
                 folder=str(path),
             )
             findings.append(Finding("earlier_records_remain", Level.WARNING, text))

@@ -162,8 +162,8 @@ class FetchBankFile(Action[Path, Path]):
     name = "fetch-file"
     title = Message("Downloading a bank file")
     outdated = Message(
-        "The records have changed since this page was shown. Open it again, and check whether "
-        "the file is still right."
+        "The data has changed since this page was shown. Open it again, and check whether the "
+        "file is still right."
     )
 
     def plan(self, office: Office, today: date) -> Plan[Path]:

@@ -94,7 +94,8 @@ def describe_held(snapshot: Snapshot, states: Mapping[str, State], today: date) 
             continue
         if state is State.PROVISIONAL:
             text = Message(
-                "Some readings are still provisional. Import the grid operator's final values."
+                "Some readings are still provisional. Import the grid operator's definitive "
+                "readings."
             )
         elif state is State.UNCONFIRMED:
             text = Message(

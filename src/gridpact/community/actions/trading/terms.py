@@ -136,15 +136,15 @@ def _warn_of_later_changes(
             values = " ".join(f"{name}={text}" for name, text in changed)
             former = " ".join(f"{name}={old[terms.first_day][name]}" for name, _ in changed)
             yield Message(
-                "The terms from {day} now have {values} too. If the change should end there, set "
-                "{former} with --from {day}.",
+                "The market terms from {day} now have {values} too. If the change should end "
+                "there, set {former} with --from {day}.",
                 day=terms.first_day,
                 values=values,
                 former=former,
             ).in_browser(
                 Message(
-                    "The change also replaces values of the terms from {day}. If it should end "
-                    "there, enter the former values for that day.",
+                    "The change also replaces values of the market terms from {day}. If it should "
+                    "end there, enter the former values for that day.",
                     day=date.fromisoformat(terms.first_day),
                 )
             )

@@ -71,7 +71,9 @@ class FolderStorage:
             yield
         except OSError as error:
             if error.errno in {errno.ENOSPC, errno.EDQUOT}:
-                raise FullError(Message("The target is full. Free some space there.")) from error
+                raise FullError(
+                    Message("The copy destination is full. Free some space there.")
+                ) from error
             if error.errno == errno.ENOENT:
                 text = Message("The folder is missing. Attach its disk, or choose another one.")
             else:

@@ -54,7 +54,7 @@ def read_choice(folder: Path) -> Choice | None:
     path = folder / FOLDER / CHOICE
     is_chosen, choice = path.exists(), CopyStore(folder, b"", FOLDER).read_state(CHOICE, Choice)
     if is_chosen and choice is None and path.exists():
-        text = Message("The file is damaged. Delete it, and choose the target again.")
+        text = Message("The file is damaged. Delete it, and choose the copy destination again.")
         raise InputError([Problem(str(path), text)])
     return choice
 

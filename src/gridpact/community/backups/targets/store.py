@@ -59,7 +59,9 @@ def probe_target(target: Target) -> None:
             raise
         storage.delete(name)
     if not is_stored:
-        raise TargetError(Message("The target does not return what it was given. Choose another."))
+        raise TargetError(
+            Message("The copy destination does not return what it was given. Choose another.")
+        )
 
 
 def name_folder(identity: bytes) -> str:
@@ -113,7 +115,8 @@ class TargetStore:
         if (names := self._list_names(f"{self._name}/heads")) is None:
             raise TargetError(
                 Message(
-                    "The target's folder cannot be found. Attach its disk, or set the target again."
+                    "The folder of the copy destination cannot be found. Attach its disk, or set "
+                    "the destination again."
                 )
             )
         return sorted(filter(_HEAD.fullmatch, names))

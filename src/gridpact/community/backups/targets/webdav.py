@@ -36,10 +36,11 @@ _LISTING = b'<?xml version="1.0"?><propfind xmlns="DAV:"><prop><resourcetype/></
 _NO_WEBDAV = Message("This is not the address of a WebDAV folder. Copy it from your provider.")
 _SLOW = Message("The server does not answer in time. Try again later.")
 _LOGIN = Message(
-    "The server rejects the login or does not allow writing. Check the user name and the password; "
-    "many providers need an app password. To store a new password, choose the target again."
+    "The server rejects the login or does not allow writing. Check the user name and the "
+    "password; many providers need an app password. To store a new password, choose the copy "
+    "destination again."
 )
-_FULL = Message("The target is full. Free some space there.")
+_FULL = Message("The copy destination is full. Free some space there.")
 _MISSING = Message("The server has no such folder. Check the address.")
 _REASONS = {404: _MISSING, 405: _NO_WEBDAV, 409: _MISSING, 501: _NO_WEBDAV}
 _CLOSED = (ConnectionResetError, ConnectionAbortedError, BrokenPipeError, SSLEOFError)

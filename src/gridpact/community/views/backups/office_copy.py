@@ -172,10 +172,12 @@ def check_deletions(folder: Path) -> list[Finding]:
     if not paths:
         return []
     text = Message(
-        "The target has failed to delete {count} old file, so erased data may stay there for more "
-        "than 30 days. Unlock it or allow deleting there, and copy again. The file is {path}.",
-        "The target has failed to delete {count} old files, so erased data may stay there for more "
-        "than 30 days. Unlock them or allow deleting there, and copy again. One is {path}.",
+        "The copy destination has failed to delete {count} old file, so erased data may stay "
+        "there for more than 30 days. Unlock it or allow deleting there, and copy again. The file "
+        "is {path}.",
+        "The copy destination has failed to delete {count} old files, so erased data may stay "
+        "there for more than 30 days. Unlock them or allow deleting there, and copy again. One is "
+        "{path}.",
         count=len(paths),
         path=min(paths),
     )
@@ -226,7 +228,7 @@ def require_copied_records(folder: Path) -> None:
             command=command_line("copy", folder),
         ).in_browser(Message("The office sees the reason under Settings, Backups."))
         text = Message(
-            "The copy lacks the latest records, so the export is held back. {remedy}", remedy=remedy
+            "The copy lacks the latest data, so the export is held back. {remedy}", remedy=remedy
         )
         raise build_stop(UNCONFIRMED, [Problem("", text)])
 
@@ -262,7 +264,7 @@ def describe_state(folder: Path, status: CopyStatus) -> Message:
     if status.state == "replaced":
         return Message(
             "The ledger has another key for the office, so this folder changes and sends nothing "
-            "any more. If the office was handed over, delete the old records here."
+            "any more. If the office was handed over, delete the old data here."
         )
     if status.state == "removed" and not status.is_office:
         return Message("This folder's validator was removed from the network.")
@@ -274,22 +276,22 @@ def describe_state(folder: Path, status: CopyStatus) -> Message:
         )
     if status.state == "diverged":
         return Message(
-            "The partners hold other records than this folder, probably newer ones. Continue with "
+            "The partners hold other data than this folder, probably newer data. Continue with "
             "theirs: `{takeover}`. Or discard theirs: `{replace}`.",
             takeover=command_line("takeover", folder),
             replace=command_line("copy", folder, "--replace"),
         )
     if status.state == "current":
         if not status.is_office:
-            return Message("This validator holds a current copy of the office's records.")
+            return Message("This validator holds a current copy of the office's database.")
         return Message("The partners' copy is current at {names}.", names=", ".join(status.holders))
     if not status.is_office:
         return Message(
-            "This validator has no current copy of the office's records. Check that its node and "
+            "This validator has no current copy of the office's database. Check that its node and "
             "the office's node run."
         )
     return Message(
-        "No partner has confirmed the latest records. Check that the office's node runs with the "
+        "No partner has confirmed the latest data. Check that the office's node runs with the "
         "current passphrase, and that it reaches the partners."
     )
 
@@ -308,7 +310,7 @@ def _describe_target(folder: Path, status: CopyStatus) -> Message:
             command=command_line("copy", folder, "--replace"),
         ).in_browser(Message("Restore it into a new folder, or replace it."))
         return Message(
-            "The copy at {target} has other records than this folder, probably newer ones. The "
+            "The copy at {target} has other data than this folder, probably newer data. The "
             "community may have been restored elsewhere. {remedy}",
             target=status.target,
             remedy=remedy,

@@ -35,7 +35,7 @@ LABELS: dict[EntryKind, Message] = {
 }
 REMEDIES: dict[EntryKind, Message] = {
     "member": Message("Import the latest member table. Reverse a member that you never added."),
-    "erasure": Message("Erase the member in the office's records too. This cannot be reversed."),
+    "erasure": Message("Erase the member in the office's database too. This cannot be reversed."),
     "document": Message("Recover the documents that you issued, and reverse the others."),
     "cancellation": Message("Recover the documents that you issued, and reverse the others."),
     "booking": Message(
@@ -115,9 +115,9 @@ def check_records(office: Office) -> Iterator[Finding]:
     """Yield what the office's records, and so its books and VAT totals, lack."""
     if count := len(list_unrecorded(office)):
         text = Message(
-            "The ledger has {count} entry that the office's records and books lack; see "
+            "The ledger has {count} entry that the office's database and books lack; see "
             "`{command}`.",
-            "The ledger has {count} entries that the office's records and books lack; see "
+            "The ledger has {count} entries that the office's database and books lack; see "
             "`{command}`.",
             count=count,
             command=command_line("unrecorded", office.folder),

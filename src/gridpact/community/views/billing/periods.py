@@ -114,11 +114,11 @@ class BillingPeriod(NamedTuple):
                 title = Message("Billing {period} was interrupted", period=name)
                 detail = Message("Continue to write the remaining documents.")
             case State.PROVISIONAL:
-                title = Message("{period} waits for final readings", period=name)
+                title = Message("{period} waits for definitive readings", period=name)
                 detail = Message("Some readings are provisional, or only the market's estimates.")
             case State.UNCONFIRMED:
                 title = Message("{period} waits for the witness", period=name)
-                detail = Message("Some readings are neither confirmed nor released.")
+                detail = Message("Some readings are neither confirmed nor accepted.")
             case _:
                 title = Message("{period} waits for the market", period=name)
                 detail = Message("Some days are not final yet.")

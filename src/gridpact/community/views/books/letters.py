@@ -84,9 +84,9 @@ def compose_account_statement(
     elif statement.closing_cents < 0:
         summary = Message("On {day}, the community owed you {amount}.", day=end, amount=amount)
     else:
-        summary = Message("On {day}, your account was settled.", day=end)
+        summary = Message("On {day}, your account was balanced.", day=end)
     title = Message("Account statement {year}", year=str(year))
-    table = Table(Message("Documents and payments"), header, rows, total)
+    table = Table(Message("Invoices, credit notes and payments"), header, rows, total)
     parts: list[Table | Message] = [
         table,
         summary,

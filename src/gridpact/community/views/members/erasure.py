@@ -41,8 +41,8 @@ def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
     for person in read_people(office.folder) if requests and not member else ():
         if person.id in requests and not person.is_forgotten:
             yield Message(
-                "{member} was erased on the ledger, but is still in the office's records. "
-                "Erase the member again.",
+                "{member} was erased on the ledger, but is still in the office's database. Erase "
+                "the member again.",
                 member=person.id,
             )
     for erased, request in requests.items():

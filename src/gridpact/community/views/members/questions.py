@@ -62,7 +62,7 @@ def ask_about_terms(office: Office, members: Sequence[Member]) -> Iterator[Quest
     if has_mandates and settings.general_profile.sepa and not settings.sender.creditor_id:
         text = Message(
             "Members have mandates, but the settings have no creditor id, so everybody pays by "
-            "transfer."
+            "bank transfer."
         )
         finding = Finding("creditor_id_missing", Level.WARNING, text)
         yield Question("creditor-id", finding, changes_documents=False)

@@ -86,7 +86,7 @@ HINTS = {
     "bus": Message("Required if the community has a grid model."),
     "iban": Message("For direct debits and payouts."),
     "holder": Message("Only if it is not the member."),
-    "signed": Message("Without a date, the member pays by transfer."),
+    "signed": Message("Without a date, the member pays by bank transfer."),
     "mandate": Message("Empty means the member number."),
     "last_used": Message("Only for a mandate that was in use before."),
     "vat_id": Message("A business that feeds in needs a VAT id or a tax number."),

@@ -20,7 +20,7 @@ _LABELS = {
     "last name": Message("Last name"),
     "house number": Message("House number"),
     "payment": Message("Payment method"),
-    "price ct/kWh": Message("Own price in cents"),
+    "price ct/kWh": Message("Individual price in cents"),
     "plant kW": Message("Power of the plant in kW"),
     "battery kW": Message("Power of the battery in kW"),
     "CO2 g/kWh": Message("CO₂ of the fuel in g/kWh"),

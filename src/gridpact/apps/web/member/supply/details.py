@@ -143,7 +143,7 @@ def end_contract(request: WebRequest, contract_id: FromPath[str]) -> Response[An
         ),
         Message("You have signed the last day.")
         if by_agreement
-        else Message("Your notice is signed."),
+        else Message("Your notice of termination is signed."),
     )
 
 

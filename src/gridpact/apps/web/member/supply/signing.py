@@ -41,8 +41,8 @@ FIELDS = (
 """The form fields whose errors from a step on a contract a member may see."""
 _LOCKED = Message(
     "Nothing can be signed at the moment, because the organiser has to unlock the server first. "
-    "Please tell the organiser. If a deadline is near, give your notice to the other party in "
-    "writing."
+    "Please tell the organiser. If a deadline is near, give your notice of termination to the "
+    "other party in writing."
 )
 _OWN_KEY = Message(
     "You hold your own key, so this server cannot sign in your name. Sign with "

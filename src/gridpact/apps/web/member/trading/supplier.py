@@ -41,7 +41,9 @@ _MARKET_EXCEPTIONS = {
     "bilateral": Message(
         "The fees of contracts, and damages or fines for shortfalls, come on top."
     ),
-    "microgrid": Message("This market's transfers and any damages can make a slot worse for you."),
+    "microgrid": Message(
+        "This market's side payments and any damages can make a slot worse for you."
+    ),
 }
 
 

@@ -46,8 +46,8 @@ def _check_records(snapshot: Snapshot) -> Iterator[Task]:
     action = Message("Review entries")
     if count := len(list_unrecorded(snapshot.office)):
         title = Message(
-            "{count} entry of the ledger is not in your records",
-            "{count} entries of the ledger are not in your records",
+            "{count} entry of the ledger is not in the office's database",
+            "{count} entries of the ledger are not in the office's database",
             count=count,
         )
         detail = Message("They were made after a restored backup, or by somebody else.")

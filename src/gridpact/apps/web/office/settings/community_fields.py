@@ -130,8 +130,8 @@ _NETTING = Field(
     Message("Set off invoices against credit notes"),
     Flag(),
     Message(
-        "A member who both buys and sells pays or receives only the difference, which saves "
-        "transfers and bank fees."
+        "A member who both buys and sells pays or receives only the difference, which saves bank "
+        "transfers and their fees."
     ),
 )
 _PAYOUTS = Field(
@@ -182,7 +182,7 @@ CORRECTION_DAYS = Field(
 )
 FINAL_VALUES = Field(
     "wait_for_final_values",
-    Message("Bill only final readings"),
+    Message("Bill only definitive readings"),
     Flag(),
     Message("A period stays open while readings are provisional, or only a market's estimates."),
 )

@@ -64,7 +64,11 @@ def build_general_groups(office: Office, translator: Translator) -> list[Group]:
         Field(PROFILE, Message("Tax profile"), Choice(profiles), profile_hint),
         known.GRID_CO2,
     ]
-    markets = {settings.market: settings.market} | DESIGNS | {SHARING: Message("Sharing by a key")}
+    markets = (
+        {settings.market: settings.market}
+        | DESIGNS
+        | {SHARING: Message("Fixed price with a sharing key")}
+    )
     markets[CONTRACTS] = ORGANISER_MARKET
     fixed = [
         Field("currency", Message("Currency"), Text()),

@@ -51,7 +51,7 @@ FIELDS = (
         TextList(),
         Message(
             "Their statements are booked without review. A forged one can mark invoices as paid "
-            "and release payouts. If you enter your bank under accepted senders instead, each "
+            "and trigger payouts. If you enter your bank under accepted senders instead, each "
             "statement waits for you."
         ),
     ),

@@ -104,7 +104,7 @@ def _present(
     if plan.preview[1:]:
         day = date.fromisoformat(plan.preview[-1].first_day)
         warnings.append(Message("Changes that were planned for {day} still apply.", day=day))
-    summary = outcome.summary if outcome.result else Message("The terms are saved.")
+    summary = outcome.summary if outcome.result else Message("The market terms are saved.")
     return JobResult(summary, warnings, findings=plan.findings)
 
 

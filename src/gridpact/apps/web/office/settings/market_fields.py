@@ -116,7 +116,7 @@ QUOTES = Group(
             Choice(
                 {
                     "scarcity": Message("By supply and demand"),
-                    "limits": Message("At each member's limit"),
+                    "limits": Message("At each member's price limit"),
                 }
             ),
             Message(
@@ -131,11 +131,14 @@ SUPPLIER_PRICES = Group(
     (
         Field(
             "supplier_prices",
-            Message("Prices that bind"),
+            Message("Supplier's prices that apply to trades"),
             Choice(
                 {"own": Message("Each member's own"), "common": Message("The common ones above")}
             ),
-            Message("With their own prices, members trade only where they beat their supplier."),
+            Message(
+                "With their own supplier's prices, members trade only where they beat their "
+                "supplier."
+            ),
         ),
     ),
 )

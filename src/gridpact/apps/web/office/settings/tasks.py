@@ -119,7 +119,7 @@ def _check_copies(folder: Path, statuses: list[CopyStatus]) -> Iterator[Task]:
         if status.is_retired:
             title = Message("This folder can no longer act as the office")
         elif status.state == "diverged":
-            title = Message("The copy has other records")
+            title = Message("The copy has other data")
         # Files wait for the first copy only. Listing them is slow, so the state is asked first.
         elif status is statuses[0] and is_holding_back(folder, status) and list_held_back(folder):
             title = Message("Files are waiting for the copy")

@@ -145,7 +145,7 @@ def require_unused_numbers(office: Office, bills: Sequence[ClosedBill]) -> None:
     for folder in sorted(filter(Path.is_dir, (office.folder / DOCUMENTS).glob("[!.]*"))):
         if used := names.intersection(os.listdir(folder)):  # noqa: PTH208 - much faster
             text = Message(
-                "The office's records lack this document, and its number would be issued again. "
+                "The office's database lacks this document, and its number would be issued again. "
                 "If members have received it, state the last number that was issued with "
                 "`{command}`. Otherwise move such files out of the folder.",
                 command=command_line("confirm-restore", office.folder, "--last-number", "NUMBER"),

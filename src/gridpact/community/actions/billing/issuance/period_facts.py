@@ -108,7 +108,7 @@ def check_facts(office: Office, period: str) -> Iterator[Finding]:
         if accepted := sorted(facts.get(name).accepted & facts.people.keys()):
             text = Message(
                 "The fees that were invoiced for {period} before an upgrade or a restore do not "
-                "fit the records, and stay as they are: {names}.",
+                "fit the office's database, and stay as they are: {names}.",
                 period=name,
                 names=", ".join(facts.people[member].member.name for member in accepted),
             )

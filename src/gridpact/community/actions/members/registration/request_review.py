@@ -45,7 +45,9 @@ def fill_fields(office: Office, request: ChangeRequest, person: Person) -> dict[
 def check_request(office: Office, request: ChangeRequest, person: Person) -> Iterator[Finding]:
     """Yield the findings on a request, beyond those of any edit of a member."""
     if is_in_effect(request, person.member):
-        text = Message("The records already have these values. Approve to complete the request.")
+        text = Message(
+            "The office's database already has these values. Approve to complete the request."
+        )
         yield Finding("request_in_effect", Level.NOTE, text)
     elif read_values(person.member, request.kind) != request.old:
         text = Message(

@@ -83,19 +83,19 @@ def _describe_differences(office: Office, plan: Import) -> Message | None:
     if not plan.differences:
         return None
     return Message(
-        "the grid operator's allocation is billed; the {key} key would allocate {count} reading "
-        "differently, see {file}",
-        "the grid operator's allocation is billed; the {key} key would allocate {count} readings "
-        "differently, see {file}",
+        "the grid operator's allocation is billed; the {key} sharing key would allocate {count} "
+        "reading differently, see {file}",
+        "the grid operator's allocation is billed; the {key} sharing key would allocate {count} "
+        "readings differently, see {file}",
         count=len(plan.differences),
         key=office.sharing_key,
         file=str(differences_file(office, plan)),
     ).in_browser(
         Message(
-            "The grid operator's allocation is billed. The community's key would allocate {count} "
-            "reading differently.",
-            "The grid operator's allocation is billed. The community's key would allocate {count} "
-            "readings differently.",
+            "The grid operator's allocation is billed. The community's sharing key would allocate "
+            "{count} reading differently.",
+            "The grid operator's allocation is billed. The community's sharing key would allocate "
+            "{count} readings differently.",
             count=len(plan.differences),
         )
     )

@@ -58,8 +58,8 @@ def plan_overrides(office: Office, differences: Sequence[DeviceDifference]) -> l
     is_shared = len(get_seats(office.genesis, office.view).active) > 1
     if differences and is_shared and office.rules_version < OVERRIDES_SINCE:
         text = Message(
-            "Replacing a device's readings needs version {version} of the ledger's rules. "
-            "Propose to the validators to raise the rules first.",
+            "Replacing a device's readings needs rules version {version}. Propose it to the "
+            "validators first.",
             version=OVERRIDES_SINCE,
         )
         raise build_stop("rules_too_old", [Problem("", text)])

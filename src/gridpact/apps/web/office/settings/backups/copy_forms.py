@@ -67,7 +67,7 @@ def copy_now(request: WebRequest) -> Response[Any]:
     """Copy the latest changes and check the target, which a locked server can do too."""
     folder = get_real_folder(request)
     if read_choice(folder) is None:
-        raise InputError([Problem("", Message("The community has no target for its copy now."))])
+        raise InputError([Problem("", Message("The community has no copy destination now."))])
 
     def work(_: Progress) -> JobResult:
         update_target(folder, checks=True)
@@ -78,7 +78,7 @@ def copy_now(request: WebRequest) -> Response[Any]:
         findings = check_damage(folder) + check_deletions(folder)
         return JobResult(Message("The copy is current."), findings=findings)
 
-    return start_job(request, Message("Copying the records"), BACKUPS, work)
+    return start_job(request, Message("Copying the data"), BACKUPS, work)
 
 
 @post("/settings/backups/release", sync_to_thread=True)
