@@ -13,7 +13,6 @@ from gridpact.core.text.translation import Message
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from gridpact.community.invoicing import Document
     from gridpact.community.views.snapshot import Snapshot
     from gridpact.community.views.summary.types import Saving
 
@@ -85,16 +84,12 @@ def sum_ledger_saving(totals: Totals, *, is_simulated: bool) -> PeriodSaving | N
 def sum_invoiced_penalties(
     snapshot: Snapshot, member: str, first: date = date.min, last: date = date.max
 ) -> int:
-    """Return the cents of damages and fines on a member's valid documents within a range."""
+    """Return the cents of damages and fines on a member's valid statements within a range."""
     return sum(
-        sum_penalties(document)
+        document.sign * document.total_cents
         for _, bill in snapshot.list_bills(member)
         for document in bill.documents
+        if document.purpose == "penalties"
         if first <= document.first_day and document.last_day <= last
-        if sum_penalties(document) and snapshot.money.compare_document(member, document)
+        if snapshot.money.compare_document(member, document)  # Only a valid one has a saving.
     )
-
-
-def sum_penalties(document: Document) -> int:
-    """Return the cents of damages and fines on a document; positive if the member pays."""
-    return document.sign * sum(line.net_cents for line in document.lines if line.type == "penalty")

@@ -14,7 +14,7 @@ from stdnum import iban
 from stdnum.ch import esr
 
 from gridpact.apps.web.credentials.accounts import Role
-from gridpact.apps.web.data.period_saving import sum_invoiced_penalties, sum_penalties
+from gridpact.apps.web.data.period_saving import sum_invoiced_penalties
 from gridpact.apps.web.framework.rendering import download, render
 from gridpact.apps.web.framework.request_context import (
     RequestContext,
@@ -146,7 +146,6 @@ def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
         invoice=details,
         plot=chart and draw_document(context.translator, document, ", ".join(chart["legend"])),
         saving=saving,
-        penalty_cents=sum_penalties(document),
         saving_rows=explain_saving(document, saving) if saving else [],
         period_saving=snapshot.money.sum_saving(
             context.member, document.first_day, document.last_day

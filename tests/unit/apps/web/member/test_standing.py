@@ -131,7 +131,8 @@ def test_the_saving_counts_and_names_the_penalties_before_and_after_invoicing(de
     with browse(folder, "m2") as client:
         for path in (month, month.replace("month", "year"), "/me/invoices"):
             check(client, path, saved_cents)
-        check(client, f"/me/invoices/{statement.number}", -penalty_cents)
+        text = words_of(client.get(f"/me/invoices/{statement.number}"))
+        assert f"Damages and fines {format_cents(penalty_cents)}" in text
     with clicking(folder) as client:
         check(client, office_page, saved_cents)
 
