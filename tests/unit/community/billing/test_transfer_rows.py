@@ -72,7 +72,7 @@ def test_a_member_that_only_bids_sees_its_transfer_on_pages_and_on_its_credit_no
     (note,) = (item for item in list_documents(folder, "m3") if item.kind == "self_billed")
     (row,) = note.lines
     assert (row.unit, row.net_cents) == ("piece", round(totals.transfer_nano / NANO_PER_CENT))
-    assert "Transfer" in row.what
+    assert "Side payment" in row.what
     assert note.total_cents == round(1.2 * row.net_cents)
     verified = run("verify", find_pdf(folder, note), "--root", note.check_code)
     (line,) = (line for line in verified.splitlines() if "transfer" in line)
