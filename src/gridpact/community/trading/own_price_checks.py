@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from gridpact.community.database.supplier_prices import (
     SupplierPrices,
     read_supplier_history,
-    read_supplier_prices,
 )
 from gridpact.community.findings import Finding, Level
 from gridpact.community.members.directory import read_people
@@ -37,10 +36,11 @@ def list_binding_prices(office: Office, terms: MarketTerms) -> Iterator[Finding]
     """Name the stored prices that start to bind with new terms."""
     if not do_prices_bind(terms):
         return
-    stored = read_supplier_prices(office.folder)
+    histories = read_supplier_history(office.folder)
     for person in read_people(office.folder):
-        if person.sealed_key and stored[person.id] != SupplierPrices():
-            texts = format_supplier_prices(stored[person.id])
+        prices = histories[person.id].on(date.fromisoformat(terms.first_day))
+        if person.sealed_key and prices != SupplierPrices():
+            texts = format_supplier_prices(prices)
             text = Message(
                 "From {day} on, the supplier's prices of {name} hold for trades, in {unit}: "
                 "retail {retail}, feed-in {feed_in}.",

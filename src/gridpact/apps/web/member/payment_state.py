@@ -65,7 +65,8 @@ class OpenSums(NamedTuple):
 
 def sum_open_amounts(snapshot: Snapshot, member: str) -> OpenSums:
     """Divide a member's open amounts. Those that wait for a later document are left out."""
-    summary = snapshot.money.summarize(member)
+    # Open amounts do not depend on the range, and an empty one spares comparing all documents.
+    summary = snapshot.money.summarize(member, date.max, date.max)
     excess_cents = sum(snapshot.money.excess_debits.get(member, {}).values())
     cents = Counter({"debit": -excess_cents})
     for due in snapshot.list_dues(member):

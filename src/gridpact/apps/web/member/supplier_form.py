@@ -102,6 +102,9 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
         return redirect(request, request.url.path if has_warning else back, confirmation)
     office = context.community.read().office
     entries = read_supplier_history(office.folder)[person.id].entries
+    binding_day = find_binding_day(office, person)
+    if binding_day and entries:  # The form shows the newest prices.
+        binding_day = max(binding_day, entries[-1][0])
     return render(
         request,
         "member/supplier.html",
@@ -111,7 +114,7 @@ def handle_supplier_form(request: WebRequest, person: Person, back: str) -> Resp
         action=request.url.path,
         back=back,
         findings=DefaultQuotes(office).check(person),
-        binding_day=find_binding_day(office, person),
+        binding_day=binding_day,
         keeps_past=find_first_day(office, person, None, context.today) > date.min,
         entries=[
             (day if day > date.min else None, format_supplier_prices(prices))
