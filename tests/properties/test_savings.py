@@ -229,10 +229,11 @@ def test_the_saving_is_the_sum_over_all_intervals(tmp_path, kind, seed):
 
     village.import_days(village.rng.sample(DAYS, 2))
     close_december(folder)
+    # A buyer whose supplier is always cheaper stays out of a market, and gets no document.
+    assert len(list_documents(folder, SELLER)) > len(issued[SELLER])
     for member, earlier in issued.items():
         documents = list_documents(folder, member)
         assert documents[: len(earlier)] == earlier
-        assert len(documents) > len(earlier)
         expected = village.compute_saving(member)
         assert village.read_money(member) == pytest.approx(expected, abs=2 * ROUNDING_CENTS)
         stated = [item.saved_cents for item in documents[len(earlier) :]]
