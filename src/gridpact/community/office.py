@@ -228,8 +228,8 @@ class Office:
             text = f"has no {SETTINGS}; create a community with `{command_line('init', folder)}`"
             if has_duties(folder):
                 text = (
-                    f"has no {SETTINGS}, because only the office's validator has the community's "
-                    "records; use `gridpact validator doctor`, `gridpact validator proposal` or "
+                    f"has no {SETTINGS}, because only the office's validator has the office's "
+                    "database; use `gridpact validator doctor`, `gridpact validator proposal` or "
                     "`gridpact serve` with this folder"
                 )
             raise InputError([Problem(str(folder), text)])

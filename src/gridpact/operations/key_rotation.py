@@ -68,8 +68,8 @@ def rotate_signing_key(home: Path, passphrase: bytes | None) -> bytes:
         seat = next((seat for seat in seats.active if seat.name == name), None)
         if version < ROTATION_SINCE:
             text = (
-                f"its ledger has rules {version}, under which a seat keeps its key; upgrade with "
-                f"`gridpact validator proposal new {home} --rules {version + 1}`"
+                f"its ledger has rules version {version}, under which a seat keeps its key; "
+                f"upgrade with `gridpact validator proposal new {home} --rules {version + 1}`"
             )
             raise InputError([Problem(str(home), text)])
         if seat is None:

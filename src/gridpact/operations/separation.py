@@ -22,9 +22,9 @@ class Exposure(NamedTuple):
     def risk(self) -> str:
         """The description of one key's powers."""
         return (
-            f"Under rules {GOVERNANCE_SINCE}, one key can book any amount, issue documents and "
-            "report any reading. That is true of the office's key, and of the unencrypted duty key "
-            f"of each of these validators: {', '.join(self.validators)}."
+            f"Under rules version {GOVERNANCE_SINCE}, one key can book any amount, issue documents "
+            "and report any reading. That is true of the office's key, and of the unencrypted duty "
+            f"key of each of these validators: {', '.join(self.validators)}."
         )
 
     def describe_remedy(self, folder: Path) -> str:

@@ -76,7 +76,7 @@ _BANK = Group(
         },
         "Settle what remains of an invoice": {
             "refund": Command(
-                "office.payments.bank:refund", "Release an overpayment or a held payout."
+                "office.payments.bank:refund", "Refund an overpayment, or allow a held payout."
             ),
             "write-off": Command(
                 "office.payments.bank:write_off", "Write off what is open, with its VAT."
@@ -235,7 +235,7 @@ _COMMUNITY = Group(
             ),
             "unrecorded": Command(
                 "office.backups.unrecorded:unrecorded",
-                "List what the ledger has and the office's records lack.",
+                "List what the ledger has and the office's database lacks.",
             ),
             "reverse": Command(
                 "office.backups.unrecorded:reverse",
@@ -455,7 +455,7 @@ _VALIDATOR = Group(
             ),
             "approval": Command(
                 "validators.approvals:approval",
-                "Approve the office's bookings, readings and notices.",
+                "Approve the office's bookings, readings and change notices.",
                 former="approval",
             ),
         },

@@ -128,7 +128,7 @@ def _describe_start(instance: Instance, url: str) -> Iterator[str]:
     elif is_partner or instance.credential.exists():
         return
     elif instance.node_unit in instance.list_units():
-        yield "! The node needs the passphrase to sign for the office and to copy the records. Run:"
+        yield "! The node needs the passphrase to sign for the office and to copy its data. Run:"
     else:
         yield "After each start, the office must unlock it in the browser, unless you run:"
     yield f"  gridpact server add {instance.name} --store-passphrase"

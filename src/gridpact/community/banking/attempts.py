@@ -186,7 +186,7 @@ def underway(
         stopped[attempt.item.route] = ""
         if (row := attempt.returned) and row.reason != "AM04":
             event = f"came back on {row.day} {row.reason}".strip()
-            remedy = "ask the member to pay by transfer, or use another mandate or IBAN"
+            remedy = "ask the member to pay by bank transfer, or use another mandate or IBAN"
             stopped[attempt.item.route] = f"{event}; {remedy}"
     pending = [(attempt.day, attempt.item.cents) for attempt in attempts if not attempt.is_booked]
     return pending, stopped

@@ -119,7 +119,7 @@ def build_allowance_terms(view: LedgerView, values: Mapping[str, str]) -> Allowa
     version = rules_version(rules_of(view.genesis), view)
     # A single validator's ledger is raised when the office writes to it.
     if version < AUTOMATIC_SINCE and len(get_seats(view.genesis, view).active) > 1:
-        text = f"need rules {AUTOMATIC_SINCE}; first propose --rules {version + 1}"
+        text = f"need rules version {AUTOMATIC_SINCE}; first propose --rules {version + 1}"
         raise InputError([Problem("allowances", text)])
     terms = change_allowance_terms(get_latest_terms(view), values)
     if text := find_terms_problem(view.genesis, view, terms):

@@ -249,8 +249,8 @@ def _explain_fixed_seats(engine: str, version: int) -> str:
             "`gridpact manual moving`"
         )
     return (
-        f"{engine} changes its validators from rules {ENGINES[engine].seats_since}, and this "
-        f"ledger has rules {version}; first adopt a proposal with only --rules {version + 1}"
+        f"{engine} changes its validators from rules version {ENGINES[engine].seats_since}, and "
+        f"this ledger has version {version}; first adopt a proposal with only --rules {version + 1}"
     )
 
 

@@ -36,8 +36,8 @@ class OversightDraft:
         """Return the changes; raise InputError if one is wrong or the ledger would reject it."""
         if (version := rules_version(rules_of(view.genesis), view)) < OVERSIGHT_SINCE:
             text = (
-                f"a witness and an agreed VAT status need rules {OVERSIGHT_SINCE}, and the ledger "
-                f"has rules {version}; first propose --rules {version + 1}"
+                f"a witness and an agreed VAT status need rules version {OVERSIGHT_SINCE}, and the "
+                f"ledger has version {version}; first propose --rules {version + 1}"
             )
             raise InputError([Problem("proposal", text)])
         if self.vat_of:

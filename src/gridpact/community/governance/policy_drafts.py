@@ -74,8 +74,8 @@ def require_policy(view: StoreView) -> None:
     rules = rules_of(view.genesis)
     if (version := rules_version(rules, view)) < SEPARATION_SINCE:
         text = (
-            f"fees, limit and deputy need rules {SEPARATION_SINCE}, and the ledger has rules "
-            f"{version}; first propose --rules {version + 1}"
+            f"fees, approval threshold and deputy need rules version {SEPARATION_SINCE}, and the "
+            f"ledger has version {version}; first propose --rules {version + 1}"
         )
         raise InputError([Problem("proposal", text)])
     if not separates_duties(rules, view):

@@ -35,7 +35,7 @@ def read_proposed_prices(view: StoreView, folder: Path) -> PriceTable:
     elif not settings.has_own_prices(FIRST_DATE):
         text = verbatim("a market's prices are terms; propose them like --term retail=30")
     elif office.rules_version < AGREED_PRICES_SINCE:
-        text = verbatim(f"needs rules 9; first propose --rules {office.rules_version + 1}")
+        text = verbatim(f"needs rules version 9; first propose --rules {office.rules_version + 1}")
     elif undated:
         text = Message(
             "{subject}: the new value has no first day. Enter that day first, since the "

@@ -190,8 +190,8 @@ def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Itera
         if is_larger and office.rules_version < ENLARGEMENT_SINCE:
             yield (
                 f"{name}'s plant stays registered with {capacity_w / 1000:g} kW. To enlarge it, "
-                "raise the rules with `gridpact validator proposal new FOLDER --rules 7`, and read "
-                "the table again"
+                "raise the rules version with `gridpact validator proposal new FOLDER --rules 7`, "
+                "and read the table again"
             )
         elif is_larger:
             larger, what = EnlargementPayload(site.plant_w), f"larger plant of {name}"

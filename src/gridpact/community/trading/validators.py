@@ -206,8 +206,8 @@ class Consortium:
         partners = [*self._list_local_names(), *(candidate.name for candidate in self.candidates)]
         if self.witness and 1 + len(partners) < VALIDATORS_MIN:
             text = (
-                f"needs at least {VALIDATORS_MIN} validators, so that a third one can release a "
-                "day; add --validator or --local-validators"
+                f"needs at least {VALIDATORS_MIN} validators, so that a third one can accept "
+                "readings; add --validator or --local-validators"
             )
             yield Problem("--witness", text)
         elif self.witness and self.witness not in partners:

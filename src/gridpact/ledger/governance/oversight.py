@@ -50,7 +50,7 @@ def find_oversight_obstacle(
             text = f"{name} is not one of the office's partners: {', '.join(approvers)}"
             return Obstacle(Verdict.WITNESS_WRONG, text)
         if approvers == [name]:
-            text = "a witness needs a third validator, which can release a day; admit one first"
+            text = "a witness needs a third validator, which can accept readings; admit one first"
             return Obstacle(Verdict.WITNESS_WRONG, text)
         if not all(bills_only_files(state, market.market, time_s) for market in genesis.markets):
             text = "a witness needs the term readings=files; propose that first"

@@ -82,7 +82,7 @@ class ParentClient:
                 404: "it does not serve a parent chain",
                 503: "its validator is stopped, or too few of the others run",
             }
-            hint = hints.get(status, "tell its operator")
+            hint = hints.get(status, "tell its administrator")
             raise ParentError(f"{self.address} answered with status {status}; {hint}")
         try:
             return msgspec.json.decode(data, type=kind)

@@ -27,7 +27,7 @@ TICK_S = 1.0
 """Interval of repeated requests, and the longest that a peer's statement stays unsynced."""
 PATIENCE_S = 5.0
 """Time after which a validator without a quorum of answers says so, and starts fetching blocks."""
-_ONE_COPY = "its operator must stop one copy; if no second one is known, replace the validator"
+_ONE_COPY = "its administrator must stop one copy; if no second one is known, replace the validator"
 
 _log = get_logger(__name__)
 

@@ -140,7 +140,7 @@ class CometbftSigner:
             steps = f"{_format_step(request)}, after {_format_step(last)}"
             raise SignerRefusedError(
                 f"the validator may have been restored from a backup: it requests {steps}; an "
-                "operator must run `gridpact validator signer allow`"
+                "administrator must run `gridpact validator signer allow`"
             )
 
 

@@ -33,7 +33,7 @@ def check_guard(folder: Path, request: SignRequest) -> None:
     rollback = read_rollback(folder)
     if rollback.shown is not None:
         raise SignerRefusedError(
-            f"a peer holds a later signature, for {rollback.position}; an operator must run "
+            f"a peer holds a later signature, for {rollback.position}; an administrator must run "
             "`gridpact validator signer allow`"
         )
     if is_asking:

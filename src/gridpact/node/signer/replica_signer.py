@@ -165,7 +165,7 @@ class ReplicaSigner:
             raise SignerRefusedError("the replica must call `begin` before anything is signed")
         if self._status is Status.BEHIND:
             raise SignerRefusedError(
-                "the write-ahead log is behind the last signed message; an operator must run "
+                "the write-ahead log is behind the last signed message; an administrator must run "
                 "`gridpact validator signer allow`"
             )
         return self._status

@@ -56,7 +56,10 @@ class UnusualBooking:
 
 REASONS = {
     "node_key": "a validator's key signed it, not the office's",
-    "above_limit": "no document, VAT or fee explains it, and it exceeds the limit without approval",
+    "above_limit": (
+        "no document, VAT or fee explains it, and it exceeds the approval threshold "
+        "without approval"
+    ),
     "large_bill": "its energy is worth far more than the member's earlier bills",
 }
 

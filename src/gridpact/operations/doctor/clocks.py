@@ -65,7 +65,7 @@ def _compare_with_peers(statuses: Mapping[str, ReceivedStatus]) -> Iterator[Find
     median_s = clock.read_wall_s() - own_s
     for name, received in statuses.items():
         if abs(offset_s := received.read_clock_s() - median_s) > WARN_S:
-            remedy = f"Ask the operator of {name} to synchronise it with NTP."
+            remedy = f"Ask the administrator of {name} to synchronise it with NTP."
             yield _rate_offset("peer-clock", f"The clock of {name}", offset_s, "the others", remedy)
 
 

@@ -22,10 +22,10 @@ def check_duties(folder: Path, *, is_running: bool) -> Iterator[Finding]:
         runners, seats = list_market_runners(view), get_seats(view.genesis, view)
     if len(runners) > 1:
         yield Finding(
-            "standby", "ok", f"The operator's duties can be done by {', '.join(runners)}."
+            "standby", "ok", f"The market operator's duties can be done by {', '.join(runners)}."
         )
     elif len(seats.active) > 1 and not is_parent_chain(view.genesis):
-        message = "There is no standby: the operator's duties stop if one node fails."
+        message = "There is no standby: the market operator's duties stop if one node fails."
         remedy = f"Appoint one with `gridpact validator proposal new FOLDER {STANDBY_OPTIONS}`."
         yield Finding("standby", "warning", message, remedy)
     for item in read_overdue_work(folder)[:_OVERDUE_SHOWN] if is_running else ():

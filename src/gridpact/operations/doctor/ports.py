@@ -23,18 +23,18 @@ _PROBLEMS = {
     ProbeOutcome.UNREACHABLE: (
         "cannot be reached: {detail}",
         (
-            "Ask its operator to start it and to open the port. If it has moved, put its new "
+            "Ask its administrator to start it and to open the port. If it has moved, put its new "
             "address into node.json, under addresses. If it is lost for good, replace it; see "
             "`gridpact manual validators`."
         ),
     ),
     ProbeOutcome.NO_VALIDATOR: (
         "accepts connections, but does not answer like a validator: {detail}",
-        "Ask its operator whether it hangs, or whether another program has the port.",
+        "Ask its administrator whether it hangs, or whether another program has the port.",
     ),
     ProbeOutcome.WRONG_CERTIFICATE: (
         "shows a certificate that is not its own, so this validator refuses it",
-        "Check the address with its operator. A validator with new keys must be admitted again.",
+        "Ask its administrator for the address. A validator with new keys must be admitted again.",
     ),
     ProbeOutcome.REFUSED: (
         "refuses the certificate of this validator",
@@ -160,11 +160,13 @@ def _rate_peer(
     elif is_running and result.received and (reason := result.received.status.dial_error):
         reason = "".join(filter(str.isprintable, reason[:200]))  # the peer wrote it
         message = f"{subject} answers, but cannot connect to this validator at {reason}."
-        remedy = "Open this port in the firewall, or give the peer's operator the right address."
+        remedy = (
+            "Open this port in the firewall, or give the peer's administrator the right address."
+        )
         return Finding("inbound", "error", message, remedy)
     elif result.received and result.received.status.is_silent:
         problem = "answers, but cannot vote"
-        remedy = "Ask its operator to run `gridpact validator doctor`, which gives the reason."
+        remedy = "Ask its administrator to run `gridpact validator doctor`, which gives the reason."
     else:
         return Finding("peer", "ok", f"{subject} accepts this validator.")
     return Finding("peer", "error", f"{subject} {problem.format(detail=result.detail)}.", remedy)

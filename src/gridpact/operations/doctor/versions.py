@@ -25,7 +25,7 @@ def check_versions(ledger: LedgerFacts | None, probes: Mapping[str, Probe]) -> I
         yield from _check_rules(ledger)
         needed = max([ledger.rules, *(p.request.changes.rules for p in ledger.proposals)])
     for name, result in probes.items():
-        remedy = f"Ask the operator of {name} to upgrade."
+        remedy = f"Ask the administrator of {name} to upgrade."
         if result.outcome is ProbeOutcome.NO_STATUS:
             message = f"{name} runs a release that reports neither its version nor its clock."
             yield Finding("peer-software", "warning", message, remedy)

@@ -141,7 +141,7 @@ def _print_report(report: RehearsalReport) -> None:
         f"{report.audits_ok} of {len(report.validators)} ledgers pass the audit\n"
         f"{len(report.rotations)} keys rotated, {len(report.rollbacks)} rollbacks\n"
         f"{report.days_confirmed} days confirmed by the witness, "
-        f"{len(report.days_released)} released on estimates first\n"
+        f"{len(report.days_released)} accepted on estimates first\n"
         f"{report.documents} documents with {report.rows} rows recomputed; "
         f"the deputy issued {report.documents_of_deputy}"
     )

@@ -153,7 +153,7 @@ def clear_microgrid(
 ) -> None:
     """Clear one trading window between microgrids by Nash bargaining [AEPS22].
 
-    Prints each microgrid's cost alone and with cooperation and its transfer payment, and verifies
+    Prints each microgrid's cost alone and with cooperation and its side payment, and verifies
     the clearing certificate.
 
     Example: `gridpact market clear microgrid microgrids.json --json`
@@ -190,11 +190,11 @@ def clear_microgrid(
         print_json(result)
         return
     typer.echo(f"{scenario.name}: surplus {cleared.surplus:,.2f} {scenario.currency}")
-    rows = [["", "cost alone", "cost together", "gain", "transfer", "sold kWh", "bought kWh"]]
+    rows = [["", "cost alone", "cost together", "gain", "side payment", "sold kWh", "bought kWh"]]
     for name, row in result["microgrids"].items():
         rows.append([name, *(f"{value:,.2f}" for value in row.values())])
     print_rows(rows)
-    typer.echo("The cost together includes the transfer, which is positive if it is received.")
+    typer.echo("The cost together includes the side payment, which is positive if it is received.")
     size = len(encode(certificate))
     typer.echo(
         f"certificate that the plan is optimal within {GAP_PPB_DEFAULT / 1e7:g} %: "

@@ -142,7 +142,7 @@ class Runner:
             item for item in outcome.findings if item.code not in {UNCONFIRMED, "copy_behind"}
         ]
         self.report(reasons)  # The answer depends on them.
-        if self._strict or not typer.confirm(f"! {held}\nRelease the files anyway?", err=True):
+        if self._strict or not typer.confirm(f"! {held}\nSend the files without a copy?", err=True):
             self.report(others)
             release = command_line("copy", self.office.folder, "--release")
             text = (

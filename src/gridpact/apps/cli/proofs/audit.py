@@ -80,8 +80,8 @@ def audit(
 
     The audit checks signatures, nonces, payload hashes, block links, state roots and receipts, and
     that money, escrow and energy balance at each phase change. The exit code is 1 if anything
-    differs. With several validators it also names unusual bookings and open notices, which are no
-    violations.
+    differs. With several validators it also names unusual bookings and open change notices, which
+    are no violations.
 
     Example: `gridpact ledger audit out/demo/ledger --scenario rural-day`
     """
@@ -170,7 +170,7 @@ def _find_reviews(folder: Path) -> tuple[list[UnusualBooking], list[NoticeSummar
 def _count_reviews(bookings: int, notices: int) -> str:
     from gridpact.core.text.amounts import counted
 
-    counts = {"unusual booking": bookings, "open notice": notices}
+    counts = {"unusual booking": bookings, "open change notice": notices}
     parts = [counted(count, noun) for noun, count in counts.items() if count]
     return f", but {' and '.join(parts)}" if parts else ""
 

@@ -60,8 +60,8 @@ def _describe(payload: Payload, translator: Translator) -> str:
         return (
             f"offers {Decimal(100 * terms.share_ppm) / WHOLE_PPM} % of {terms.plant} at "
             f"{translator.format_cents_per_kwh(terms.price_micro_per_kwh)} without VAT, from "
-            f"{terms.first_day} {until}; notice in days: {terms.notice_days}; paid {payment}; "
-            f"text {terms.clauses}"
+            f"{terms.first_day} {until}; notice period in days: {terms.notice_days}; paid "
+            f"{payment}; text {terms.clauses}"
         )
     if isinstance(payload, ShareAcceptance):
         return f"accepts these terms for {payload.point} from {payload.first_day}"

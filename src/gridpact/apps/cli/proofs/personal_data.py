@@ -46,7 +46,7 @@ def forget(
     participant: ParticipantArgument,
     ledger: LedgerArgument,
     seed: Annotated[
-        int, typer.Option(help="The scenario's seed, from which the operator's key derives.")
+        int, typer.Option(help="The scenario's seed, from which the market operator's key derives.")
     ],
     delete: Annotated[
         bool,

@@ -1,4 +1,4 @@
-"""`approval`: list and decide the office's large bookings, unconfirmed readings and notices."""
+"""`approval`: list and decide the office's large bookings, readings and change notices."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ if TYPE_CHECKING:
 
 approval = typer.Typer(
     name="approval",
-    help="List and approve the office's large bookings, unconfirmed readings and notices.",
+    help="List and approve the office's large bookings, unconfirmed readings and change notices.",
 )
 RequestId = Annotated[str, typer.Argument(help="The request as `list` names it, such as m2-1.")]
 Subject = Annotated[
     str,
     typer.Argument(
-        help="A request such as m2-1, a day such as 2026-11-03, a month such as 2026-11, a notice "
-        "such as notice-3, or `notices` for all."
+        help="A request such as m2-1, a day such as 2026-11-03, a month such as 2026-11, a change "
+        "notice such as notice-3, or `notices` for all."
     ),
 ]
 
 
 @approval.command("list")
 def list_(folder: Folder, as_json: Json = False) -> None:
-    """Show the readings, notices and requests that wait, and 100 days of manual bookings.
+    """Show the readings, change notices and requests that wait, and 100 days of manual bookings.
 
     Example: `gridpact validator approval list stadtwerk`
     """
@@ -95,7 +95,11 @@ def list_(folder: Folder, as_json: Json = False) -> None:
         amounts = " and ".join(
             f"{money_with_code(*amount)} {verb}" for verb, amount in sides if amount.amount_nano
         )
-        basis = f"approved by {', '.join(item.approvals)}" if item.approvals else "within the limit"
+        basis = (
+            f"approved by {', '.join(item.approvals)}"
+            if item.approvals
+            else "within the approval threshold"
+        )
         typer.echo(f"  {item.time:%Y-%m-%d} {item.member}: {item.reason}, {amounts}, {basis}")
     if undocumented:
         typer.echo("bills without a document, which only the community's own points should have:")
@@ -106,9 +110,9 @@ def list_(folder: Folder, as_json: Json = False) -> None:
 
 @approval.command()
 def approve(folder: Folder, request: Subject, key: Key = None, as_json: Json = False) -> None:
-    """Allow one booking, release readings or acknowledge notices. Ask for the evidence first.
+    """Allow one booking, accept readings or acknowledge change notices. Ask for the evidence first.
 
-    For readings and notices, it shows what it accepts, and asks if it runs in a terminal.
+    For readings and change notices, it shows what it accepts, and asks if it runs in a terminal.
 
     Example: `gridpact validator approval approve stadtwerk m2-1`
     """

@@ -23,7 +23,8 @@ def join(
         typer.Option(
             "--output",
             "-o",
-            help="Introduction file to write, which the other operators pass to `validator admit`.",
+            help="Introduction file to write, which the other administrators pass to `validator "
+            "admit`.",
         ),
     ],
     like: Annotated[
@@ -66,7 +67,9 @@ def join(
         text = "give either --like to join a running network or --genesis to found one"
         raise InputError([Problem("join", text)])
     write_member(output, member)
-    typer.echo(f"each validator's operator now runs `gridpact validator admit FOLDER {output}`")
+    typer.echo(
+        f"each validator's administrator now runs `gridpact validator admit FOLDER {output}`"
+    )
     typer.echo(f"then start the new validator with `gridpact node {home}`")
 
 

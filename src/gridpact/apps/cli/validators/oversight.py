@@ -29,18 +29,18 @@ from gridpact.node.signer.keyfile import SigningKey
 def print_pending(folder: Path, days: Sequence[PendingDay], releasers: Sequence[str]) -> None:
     """Print the days that wait, and how they are released."""
     if not (months := group_by_month(days)):
-        typer.echo("no readings wait for the witness or for a release")
+        typer.echo("no readings wait for the witness or for a third validator")
         return
     for month in months.values():
         typer.echo("\n".join(_describe_span(folder, month)))
     names = " or ".join(releasers) or "a third validator"
-    typer.echo(f"{names} can release a day or a month, for example with")
+    typer.echo(f"{names} can accept the readings of a day or a month, for example with")
     typer.echo(f"  gridpact validator approval approve FOLDER {days[0].day}")
 
 
 def print_notices(notices: Sequence[NoticeSummary]) -> None:
     """Print the open notices."""
-    typer.echo("\n".join(_describe_notices(notices)) or "no open notices")
+    typer.echo("\n".join(_describe_notices(notices)) or "no open change notices")
 
 
 def release(folder: Path, key: SigningKey, name: str, *, as_json: bool) -> None:
@@ -53,9 +53,9 @@ def release(folder: Path, key: SigningKey, name: str, *, as_json: bool) -> None:
     if as_json:
         print_json({"requests": [], "released": encode_days(span.days), "missing": missing})
     elif missing:
-        typer.echo(f"your release is recorded, and needs {counted(missing, 'more validator')}")
+        typer.echo(f"your acceptance is recorded, and needs {counted(missing, 'more validator')}")
     else:
-        typer.echo(f"released {counted(len(span.days), 'day')}; the office can bill these readings")
+        typer.echo(f"accepted {counted(len(span.days), 'day')}; the office can bill these readings")
 
 
 def acknowledge(folder: Path, key: SigningKey, name: str, *, as_json: bool) -> None:
@@ -104,7 +104,7 @@ def _describe_span(folder: Path, span: PendingSpan) -> Iterator[str]:
         if run.is_settled:
             yield "  Slots were settled before these readings were confirmed."
         if run.releasers:
-            yield f"  released by {', '.join(run.releasers)}, needs one more"
+            yield f"  accepted by {', '.join(run.releasers)}, needs one more"
 
 
 def _describe_energy(rows: Sequence[PointRow]) -> str:

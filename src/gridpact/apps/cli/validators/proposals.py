@@ -62,7 +62,8 @@ def new(
         str | None,
         typer.Option(
             metavar="AMOUNT",
-            help="Sum of a member's other bookings in 30 days that needs no second validator.",
+            help="Approval threshold: the sum of a member's other bookings in 30 days that needs "
+            "no second validator.",
         ),
     ] = None,
     deputy: Annotated[

@@ -105,7 +105,7 @@ class TimelyEngine:
         if self._was_there:
             return
         if not is_listening(rpc_socket_path(self._home)):
-            text = f"{self._home.name} is not running; its operator must start `gridpact node`"
+            text = f"{self._home.name} is not running; its administrator must start `gridpact node`"
             raise ServiceUnavailableException(text)
         self._was_there = True
         asyncio.get_running_loop().call_soon(setattr, self, "_was_there", False)

@@ -30,7 +30,7 @@ def read_own_copy(folder: Path) -> Head:
     """Return the head of a folder's copy, or raise InputError."""
     require_started(folder)
     if (signed := open_store(folder).read_head()) is None:
-        text = "has no copy of the office's records; its running node fetches one from the others"
+        text = "has no copy of the office's database; its running node fetches one from the others"
         raise build_stop("copy_missing", [Problem(str(folder), text)])
     return signed.head
 

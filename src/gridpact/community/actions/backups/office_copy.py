@@ -119,7 +119,7 @@ class ReplaceCopy(Action[None, None]):
         """Warn of the loss."""
         require_confirmed_restore(office)
         if read_status(office.folder) is None:
-            text = "has neither partners nor a target that hold a copy of its records"
+            text = "has neither partners nor a copy destination to hold its database"
             raise build_stop("copy_missing", [Problem(str(office.folder), text)])
         warning = Message("Whatever only the copy has will be lost for good.")
         findings = [Finding("copy_discarded", Level.CONFIRM, warning)]

@@ -74,7 +74,7 @@ def unpack_copy(
                 raise
             if accepts_older:
                 raise InputError([Problem("", str(error))]) from error
-            raise StoreError(f"{error}. --accept-older tries an earlier generation") from error
+            raise StoreError(f"{error}. --accept-older tries an earlier daily version") from error
         earlier = _list_ancestors(generations[heads.index(head)], generations)
         repairs[:] = _repair_files(store, staging, earlier, find_reader)
         _check(folder, staging)
@@ -82,7 +82,7 @@ def unpack_copy(
     head, failures = unpack_first_good(heads, staging, unpack)
     if head is None:
         text = (
-            "has no good generation of the copy, so nothing was changed. Try another partner's "
+            "has no good daily version of the copy, so nothing was changed. Try another partner's "
             "folder, or restore a backup; see `gridpact manual office-loss`"
         )
         reasons = [Problem("", item) for item in failures[:_SHOWN_MAX]]
@@ -105,7 +105,7 @@ def extract_copy(folder: Path, find_reader: FindReader, target: Path) -> Generat
         except InputError as error:
             head = read_own_copy(folder)
             write_files(read_copy(store, head, find_reader(head)), aside, is_record)
-            summary = Problem("", "No generation is good, so a takeover would fail.")
+            summary = Problem("", "No daily version is good, so a takeover would fail.")
             texts = [summary, *error.problems[1:]]
             return Generation(head, True, list_findings("copy_damaged", Level.WARNING, texts))
 
@@ -164,7 +164,7 @@ def _repair_files(
                     (older / name).replace(staging / name)
                 damaged -= good
                 texts.append(
-                    f"These files were damaged, and are taken from the generation of "
+                    f"These files were damaged, and are taken from the daily version of "
                     f"{format_time(head)}: {_list_names(good)}."
                 )
     if letters := set(filter(is_outgoing, damaged)):

@@ -54,7 +54,7 @@ _INCOMPLETE = (
     "`community unrecorded` and `community history`."
 )
 _OLDER = (
-    "These records are an earlier generation, and lack the office's later changes. Repeat those, "
+    "This is an earlier daily version, which lacks the office's later changes. Repeat those, "
     "and ask the bank which bank files it has before you write another."
 )
 
@@ -144,7 +144,7 @@ def replace_copy(office: Office, key: SigningKey) -> None:
         )
     send(office.folder / LEDGER, [barrier])  # If another barrier comes first, that makes the block.
     if not update_copy(office.folder, key, is_decided=True):
-        raise StoreError(f"{office.folder}: its records kept changing; repeat the command")
+        raise StoreError(f"{office.folder}: its database kept changing; repeat the command")
 
 
 def _install_records(

@@ -88,7 +88,7 @@ def open_signed_step(office: Office, envelope: bytes, sealed: bytes, today: date
 
     def sign(expected: bytes) -> bytes:
         if expected != digest:
-            text = "the step differs from the office's records; fetch the contracts and sign again"
+            text = "the step differs from the office's database; fetch the contracts and sign again"
             _reject("signature", text)
         return header.signature
 

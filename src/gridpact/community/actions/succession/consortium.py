@@ -101,8 +101,8 @@ def draft_move(office: Office, destination: Destination, files: Path) -> MoveDra
     """
     if office.rules_version < MOVES_SINCE:
         text = (
-            f"has the rules {office.rules_version}, but validators move only with the rules "
-            f"{MOVES_SINCE}; see `gridpact manual upgrading`"
+            f"has rules version {office.rules_version}, but validators move only with rules "
+            f"version {MOVES_SINCE}; see `gridpact manual upgrading`"
         )
         raise InputError([Problem(str(office.folder), text)])
     if not destination.keeps_market and has_certificates(office):

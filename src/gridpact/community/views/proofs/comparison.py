@@ -191,7 +191,7 @@ def _describe_proved(proved: _Proved, *, has_same_energy: bool) -> str:
 
 def _describe_transfer(proved: _Proved) -> Iterator[str]:
     if proved.transfer:
-        yield f"  {proved.transfer:.2f} of that energy's amount is a transfer from the bargain"
+        yield f"  {proved.transfer:.2f} of that energy's amount is a side payment from the bargain"
 
 
 def _describe_excess(data: InvoiceData, proved: _Proved, excess: _Excess) -> Iterator[str]:

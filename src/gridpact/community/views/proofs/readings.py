@@ -50,7 +50,7 @@ class ProvedReadings(NamedTuple):
         witnesses, releasers = ", ".join(proved.witnesses), ", ".join(self.list_releasers())
         parts = (
             (proved.confirmed_days, f"confirmed by the witness {witnesses}"),
-            (proved.released_days, f"released by {releasers}, without the witness's confirmation"),
+            (proved.released_days, f"accepted by {releasers}, without the witness's confirmation"),
             (proved.unconfirmed_days, "for which nobody but the office vouches"),
         )
         lines = (f"  {counted(count, 'day')} {text}" for count, text in parts if count)

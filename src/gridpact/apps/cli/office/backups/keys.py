@@ -127,10 +127,11 @@ def _warn_of_old_code(folder: Path) -> None:
     if status.state != "current":
         typer.echo(
             f"! So far, only the old recovery code opens the copy at {status.target}. Keep both "
-            f"codes, and run `{command_line('copy', folder)}` as soon as the target works."
+            f"codes, and run `{command_line('copy', folder)}` as soon as the destination works."
         )
     typer.echo(
-        f"The copy's earlier generations need the old code, and expire in {GENERATION_DAYS} days."
+        f"The copy's earlier daily versions need the old code, and expire in {GENERATION_DAYS} "
+        "days."
     )
 
 

@@ -32,23 +32,21 @@ def copy(
         str | None,
         typer.Option(
             metavar="ADDRESS",
-            help="Choose the target: a folder on another disk, a WebDAV folder as "
+            help="Choose the copy destination: a folder on another disk, a WebDAV folder as "
             f"`https://USER@host/path`, or `none`. The password comes from {COPY_PASSWORD}, or a "
             "prompt.",
         ),
     ] = None,
     release: Annotated[
         bool,
-        typer.Option(
-            "--release", help="Let invoices, bank files and exports go that the copy lacks."
-        ),
+        typer.Option("--release", help="Send invoices, bank files and exports without a copy."),
     ] = False,
     repair: Annotated[
         bool, typer.Option("--repair", help="Replace damaged files by the copy's versions.")
     ] = False,
     replace: Annotated[
         bool,
-        typer.Option("--replace", help="Overwrite a copy that differs with this folder's records."),
+        typer.Option("--replace", help="Overwrite a copy that differs with this folder's data."),
     ] = False,
     extract: Annotated[
         Path | None,
@@ -58,12 +56,12 @@ def copy(
     passphrase_file: Passphrase = None,
     as_json: Json = False,
 ) -> None:
-    """Update and check the encrypted copy of the office's records, or choose its target.
+    """Update and check the encrypted copy of the office's database, or choose its destination.
 
-    Invoices, SEPA files and exports leave the office only once the target, or a partner validator,
-    has their records. Every command that changes the community also updates the copy.
+    Invoices, SEPA files and exports leave the office only once the destination, or a partner
+    validator, has their data. Every command that changes the community also updates the copy.
 
-    It fails with status 1 if the target is not current afterwards, so cron can run it. See
+    It fails with status 1 if the copy is not current afterwards, so cron can run it. See
     `gridpact manual backups`.
 
     Example: `gridpact community copy sonnfeld --to /media/usb`, `gridpact community copy sonnfeld`
@@ -120,7 +118,7 @@ def _require_copy(folder: Path) -> None:
 
     if read_status(folder) is not None:
         return
-    text = "is neither a community nor a validator that holds a copy of an office's records"
+    text = "is neither a community nor a validator that holds a copy of an office's database"
     if (folder / SETTINGS).is_file():
         text = (
             "has no copy in a second place. Choose a folder on another disk or a WebDAV server "
@@ -231,7 +229,7 @@ def _describe(folder: Path) -> list[str]:
     is_away = status and status.target and status.state in {"behind", "missing"}
     if status and is_away and not status.damaged and list_held_back(folder):
         release = command_line("copy", folder, "--release")
-        lines.append(f"If the files cannot wait for the target, run `{release}`.")
+        lines.append(f"If the files cannot wait for the copy, run `{release}`.")
     return lines
 
 

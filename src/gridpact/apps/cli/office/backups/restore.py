@@ -33,31 +33,31 @@ def restore(
     source: Annotated[
         str,
         typer.Argument(
-            help="The copy's target, as a folder or as `https://USER@host/path`; or a backup's ZIP "
-            f"file or folder. A server's password comes from {COPY_PASSWORD}, or a prompt."
+            help="The copy destination, as a folder or as `https://USER@host/path`; or a backup's "
+            f"ZIP file or folder. A server's password comes from {COPY_PASSWORD}, or a prompt."
         ),
     ],
     day: Annotated[
         datetime | None,
         typer.Option(
             formats=["%Y-%m-%d"],
-            help="Restore the copy's last generation up to this day (UTC). Default: the newest.",
+            help="Restore the copy's last daily version up to this day (UTC). Default: the newest.",
         ),
     ] = None,
     nothing_later: Annotated[
         bool,
         typer.Option(
             "--nothing-later",
-            help="State that no document or bank file has left the office after these records, "
-            "and that the office has changed nothing after the newest generation.",
+            help="State that no document or bank file has left the office after this data was "
+            "saved, and that the office has changed nothing after the newest daily version.",
         ),
     ] = False,
     as_json: Json = False,
 ) -> None:
-    """Restore a community from its copy or from a backup, after checking the records.
+    """Restore a community from its copy or from a backup, after checking the data.
 
     A copy needs the recovery code, which may also come from standard input. The command shows what
-    the records contain, and asks whether anything is missing. Without a terminal and without
+    the data contains, and asks whether anything is missing. Without a terminal and without
     --nothing-later, the folder issues nothing until `confirm-restore`. See
     `gridpact manual backups`.
 
@@ -72,9 +72,7 @@ def restore(
     restoration = _stage(folder, source, day and day.date(), quiet=as_json)
     command.call_on_close(restoration.discard)  # Ctrl-C must leave no personal data behind.
     made = restoration.made
-    typer.echo(
-        f"The records are from {f'{made:%Y-%m-%d %H:%M %Z}' if made else 'an unknown time'}."
-    )
+    typer.echo(f"The data is from {f'{made:%Y-%m-%d %H:%M %Z}' if made else 'an unknown time'}.")
     typer.echo(str(restoration.summary))
     _print_findings(restoration.findings)
     is_complete, can_ask = nothing_later, sys.stdin.isatty() and sys.stderr.isatty()
@@ -173,10 +171,10 @@ def _list_next_steps(restoration: Restoration, *, is_confirmed: bool) -> Iterato
     yield "If the former folder still exists, do not use it again."
     if is_sealed(folder / KEY):
         recover = command_line("key", folder, "--recover")
-        yield f"The passphrase is that of these records. If it is lost, run `{recover}`."
+        yield f"The passphrase is that of the restored data. If it is lost, run `{recover}`."
     if is_confirmed and read_status(folder) is None:
         choose = command_line("copy", folder, "--to", "ADDRESS")
-        yield f"The folder has no target for its copy. Choose one with `{choose}`."
+        yield f"The folder has no copy destination. Choose one with `{choose}`."
     if is_confirmed:
         serve = shlex.join(["gridpact", "serve", str(folder)])
         yield f"Continue with `{command_line('status', folder)}` or `{serve}`."

@@ -57,7 +57,7 @@ def takeover(
     ] = False,
     passphrase_file: KeyPassphrase = None,
 ) -> None:
-    """Make your running validator the office, with the last good copy of the office's records.
+    """Make your running validator the office, with the last good copy of the office's database.
 
     The deputy does this once a proposal has handed the office over. The office itself does it on a
     new computer, with --recover.
@@ -82,14 +82,14 @@ def takeover(
     readers.find(head)  # A key that opens only older generations must not decide on a fallback.
     typer.echo("Checking the copy, and taking over.")  # A progress bar would hide further prompts.
     result = take_over(folder, readers.find, passphrase, lost_key, accepts_older=accept_older)
-    typer.echo(f"{folder} is the office, with the records of {format_time(result.copy)}")
+    typer.echo(f"{folder} is the office, with the data of {format_time(result.copy)}")
     typer.echo(f"{counted(result.renewed_keys, 'key')} of members replaced")
     for finding in result.findings:
         typer.echo(f"! {finding}")
     if result.retired is not None:
-        typer.echo(f"! {result.retired} has the earlier records; erasure skips it, so delete it")
+        typer.echo(f"! {result.retired} has the earlier data; erasure skips it, so delete it")
     print_recovery_code(folder, result.code)  # before the wait, which a person may interrupt
-    with progress_bar("copying the records"):
+    with progress_bar("copying the data"):
         findings = secure_takeover(folder, result)
     for finding in findings:
         typer.echo(f"! {finding}")
@@ -115,7 +115,7 @@ def extract_partner_copy(
     generation = extract_copy(folder, readers.find, target)
     return [
         *(f"! {finding}" for finding in generation.findings),
-        f"{target}: has the records of {format_time(generation.head)}",
+        f"{target}: has the data of {format_time(generation.head)}",
         f"{target}: has personal data in clear text; delete it when you are done",
     ]
 
@@ -143,7 +143,7 @@ class _Readers:
         else:
             if head.office_key not in self._codes:
                 if self._codes:
-                    text = f"The generation of {format_time(head)} needs the code of that time."
+                    text = f"The daily version of {format_time(head)} needs the code of that time."
                     typer.echo(text, err=True)
                 self._codes[head.office_key] = _ask_code()
             key = keys.open_with_code(self._folder, head, self._codes[head.office_key])

@@ -19,7 +19,7 @@ PDF_BYTES_MAX = 50 * 2**20
 
 
 def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) -> None:
-    """List the documents, bookings and members that the ledger has and the office's records lack.
+    """List the documents, bookings and members that the ledger has and the office's database lacks.
 
     They were made after a restored backup, or by somebody with a stolen key.
 
@@ -46,7 +46,7 @@ def unrecorded(command: typer.Context, folder: Folder, as_json: Json = False) ->
         recovery, reversal = command_line("recover", folder), command_line("reverse", folder, "ID")
         typer.echo(f"The commands are `{recovery}` and `{reversal}`.")
     elif not behind:
-        typer.echo("The office's records have everything that is on the ledger.")
+        typer.echo("The office's database has everything that is on the ledger.")
     for finding in behind:
         typer.echo(f"! {finding}")
     if incomplete:

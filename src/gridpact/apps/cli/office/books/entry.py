@@ -33,7 +33,9 @@ CategoryName = Annotated[
 Vat = Annotated[str, typer.Option(metavar="PERCENT", help="VAT rate that the amount includes.")]
 Neutral = Annotated[
     bool,
-    typer.Option("--neutral", help="Neither income nor cost: a transfer, loan or VAT payment."),
+    typer.Option(
+        "--neutral", help="Neither income nor cost: a bank transfer, loan or VAT payment."
+    ),
 ]
 
 

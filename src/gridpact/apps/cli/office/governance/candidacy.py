@@ -105,7 +105,7 @@ def join(
         else:
             typer.echo(
                 f"{witness} is the witness, which confirms the readings; if it does not, you can "
-                f"release a day with `gridpact validator approval approve {folder} DAY`"
+                f"accept a day's readings with `gridpact validator approval approve {folder} DAY`"
             )
     if not is_founder:
         typer.echo(

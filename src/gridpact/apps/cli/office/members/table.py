@@ -113,7 +113,7 @@ def forget(
     if (removed := outcome.result.removed) is not None:
         typer.echo(f"forgot {name}: {removed.documents} bill lines, {removed.payloads} records")
     else:
-        typer.echo(f"forgot {name} in the office's records, and closed the account")
+        typer.echo(f"forgot {name} in the office's database, and closed the account")
         typer.echo("each validator now erases its copy; `community status` shows the progress")
         again = command_line("forget", folder, outcome.result.member)
         typer.echo(f"`{again}` lists the validators that have confirmed the erasure")

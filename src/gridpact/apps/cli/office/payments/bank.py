@@ -259,7 +259,7 @@ def refund(
     as_json: Json = False,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Release an overpayment or a held payout, so that the next bank file pays it.
+    """Have the next bank file refund an overpayment, or make a held payout.
 
     Example: `gridpact community bank refund sonnfeld 2026-0004`
     """

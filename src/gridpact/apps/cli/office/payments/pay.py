@@ -30,7 +30,7 @@ def pay(
     refunds: Annotated[
         list[str] | None,
         typer.Option(
-            "--refund", metavar="INVOICE", help="Release an overpayment or a held payout."
+            "--refund", metavar="INVOICE", help="Refund an overpayment, or allow a held payout."
         ),
     ] = None,
     waived: Annotated[

@@ -115,7 +115,7 @@ Validators = Annotated[
     typer.Option(
         metavar="FILE",
         help="A partner validator's file from `community candidate`. The first one becomes "
-        "the standby operator.",
+        "the standby market operator.",
         rich_help_panel=_VALIDATORS,
     ),
 ]
@@ -313,7 +313,7 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
         for partner in consortium.candidates:
             fingerprint = partner.to_admission().compute_fingerprint()
             yield f"  {partner.name} at {partner.host}:{partner.port}, fingerprint {fingerprint}"
-        yield "ask each validator's operator for the fingerprint of its candidate file"
+        yield "ask each validator's administrator for the fingerprint of its candidate file"
 
 
 def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> Iterator[str]:
