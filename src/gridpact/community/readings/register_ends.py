@@ -45,8 +45,9 @@ def bridge_imports(folder: Path, firsts: Sequence[RegisterReading]) -> Iterator[
         key = key_of(first.point)
         last = stored.get(key)
         if last is None or last.time_s >= first.time_s:
-            # The same file may come again, this time with estimates.
-            yield from (item for item in sums.get(key, ()) if item.end_s == first.time_s)
+            # The same file may come again with estimates, or another may fill the end of a gap.
+            own = sums.get(key, ())
+            yield from (item for item in own if item.start_s < first.time_s <= item.end_s)
             continue
         gap_s = first.time_s - last.time_s
         sides = (last.taken_wh, first.taken_wh), (last.given_wh, first.given_wh)

@@ -157,6 +157,14 @@ def test_file_that_fills_part_of_a_gap_stops_estimates(office: Office, tmp_path,
     assert not plan.register_sums
 
 
+@pytest.mark.parametrize("first", [210, 216])
+def test_later_file_that_fills_the_end_of_a_gap_keeps_the_total(office: Office, tmp_path, first):
+    wh, files = write_overlapping_files(tmp_path, [], range(first, HOURS + 1))
+    for file in files:
+        import_files(office, file, estimates=True)
+    assert sum(read_wh(office, "m1")) == sum(wh[ADA])
+
+
 def test_a_new_meter_gives_no_sum(office: Office, tmp_path):
     wh = list_usual_wh()
     import_files(office, write_registers(tmp_path / "a.csv", wh, {}, range(217)), estimates=True)
