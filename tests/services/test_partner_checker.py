@@ -7,6 +7,7 @@ import shutil
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing, contextmanager
 from dataclasses import replace
+from datetime import date
 from multiprocessing import get_context
 from typing import NamedTuple
 from urllib.parse import parse_qs, urlsplit
@@ -18,6 +19,14 @@ from tests.support import community_folder, seller_invoices
 from tests.support.clock import clock_at
 from tests.support.contract_market import sign_contract
 from tests.support.document_forgeries import XML, page_with
+from tests.support.issued_documents import (
+    ACCOUNT,
+    OTHER_ACCOUNT,
+    found_with_a_day,
+    issue_by_contracts,
+    issue_by_sharing,
+    list_issued,
+)
 from tests.support.partner_check import PERIOD, print_invoices
 from tests.support.served_site import serving
 from tests.support.sharing_consortium import found_sharing
@@ -34,7 +43,6 @@ from gridpact.community.invoicing.references import make_reference
 from gridpact.community.settings import CONTRACTS
 from gridpact.node.membership.community_accounts import COMMUNITY_ACCOUNTS
 
-ACCOUNT, OTHER_ACCOUNT = "AT611904300234573201", "DE02120300000000202051"
 INVOICE, SET_OFF, CREDIT_NOTE, CANCELLATION, REPLACEMENT = (f"2026-000{n}" for n in range(1, 6))
 DIRECT, THROUGH_ORGANISER = "2026-m1-0001", "2026-m5-0001"
 PAY = "Pay this amount"
@@ -226,6 +234,45 @@ def test_only_an_invoice_whose_total_is_due_says_pay(browser, issued):
     assert (replacement.tone, PAY in replacement.text) == ("proved", True)
 
 
+@clock_at(community_folder.TODAY)
+def list_documents(issue, parent):
+    consortium = issue(parent)
+    return consortium.third, list_issued(consortium)
+
+
+@pytest.mark.parametrize("issue", [issue_by_sharing, issue_by_contracts])
+def test_honest_documents_are_confirmed_unless_they_are_cancelled(browser, tmp_path, issue):
+    partner, documents = run_elsewhere(list_documents, issue, tmp_path)
+    cancelled = {document.cancels for document, _ in documents}
+    with open_checker(browser, partner) as checker:
+        for document, pdf in documents:
+            result = checker.check(pdf.read_bytes())
+            is_cancelled = document.number in cancelled
+            assert result.reason == ("cancelled" if is_cancelled else ""), document.number
+            is_own_invoice = document.kind == "invoice" and not document.organiser
+            is_due = document.due_cents == document.total_cents and not document.carried_forward
+            assert (PAY in result.text) == (is_own_invoice and is_due and not is_cancelled)
+
+
+def erase_invoiced_member(parent):
+    """Return a partner's folder, and the invoice of a member whom the office has since erased."""
+    with clock_at(community_folder.TODAY):
+        consortium = found_with_a_day(parent)
+        run("community", "close", consortium.office, "2026-10")
+    document, pdf = list_issued(consortium)[0]
+    data = pdf.read_bytes()
+    with clock_at(date(2027, 6, 1)):
+        run("community", "bank", "write-off", consortium.office, document.number)
+        run("community", "forget", consortium.office, "Ada Moser")
+    return consortium.third, data
+
+
+def test_an_erased_member_is_not_told_to_try_again(browser, tmp_path):
+    partner, pdf = run_elsewhere(erase_invoiced_member, tmp_path)
+    with open_checker(browser, partner) as checker:
+        assert checker.check(pdf)[:2] == ("unchecked", "erased")
+
+
 def test_no_reprint_of_an_invoice_is_confirmed(browser, issued):
     partners, pdfs = issued
     unlisted = ["contradiction", "other-content", "no-attachment"]
@@ -291,6 +338,7 @@ def test_a_change_that_is_not_rejected_leaves_the_green_box(browser, issued, com
     with open_checker(browser, partners[community]) as checker:
         honest = checker.check(pdfs[number])
         assert (honest.tone, "account" in honest.unconfirmed) == ("proved", False)
+        assert ("number" in honest.unconfirmed) == (community == "contracts")
         tones = set()
         for change, files in change_one_value(read_files(pdfs[number])):
             result = checker.check(page_with(files))

@@ -1,7 +1,6 @@
 """Page on which members verify their invoices, built by `checker_page`.
 
-`scripts` holds its JavaScript modules. `words` holds one translation file per language; adding a
-language needs nothing else.
+`scripts` holds its JavaScript modules, and `texts` the messages that they show.
 """
 
 from gridpact.apps.web.checker.page import checker_page

@@ -28,7 +28,9 @@ TEXTS = {
     "proved_charges": Message(
         "The energy and any grid or market charges on this document match the records"
     ),
-    "proved_transfer": Message("The transfer and any energy on this document match the records"),
+    "proved_transfer": Message(
+        "The side payment and any energy on this document match the records"
+    ),
     "proved_none": Message("The records have no energy for this document either"),
     "partly": Message("Not everything is proved"),
     "takes_back": Message("This cancellation takes back {old} in full.", old="{old}"),
@@ -59,8 +61,8 @@ TEXTS = {
     ),
     "how": Message("How the total comes about"),
     "part_energy": Message("Energy", context="checker"),
-    "part_transfer": Message("Energy, and transfers from the bargain"),
-    "transfer": Message("Transfer from the bargain"),
+    "part_transfer": Message("Energy, and side payments from the bargain"),
+    "transfer": Message("Side payment from the bargain"),
     "part_charges": Message("Grid energy, or a market's certificates, fees and penalties"),
     "part_corrections": Message("Corrections for earlier days"),
     "part_fee": Message("Fees"),
@@ -253,6 +255,10 @@ TEXTS = {
     "you_receive": Message("You receive this amount"),
     "total_charged": Message("Total charged to you"),
     "total_credited": Message("Total credited to you"),
+    "period": Message("Billing period {period}", period="{period}"),
+    "due_below": Message("The amount due can differ from it. See below."),
+    "account": Message("Account to pay to"),
+    "see_below": Message("Not confirmed; see below"),
     "account_community": Message("Account of the community"),
     "account_qr": Message("The same account on a QR-bill"),
     "account_seller": Message("Account of the seller"),
@@ -263,14 +269,19 @@ TEXTS = {
         "operator's portal.",
         energy="{energy}",
     ),
+    "compare_seller": Message(
+        "You received {energy} from this seller, according to the office. Compare the sum from all "
+        "your sellers with your grid operator's portal.",
+        energy="{energy}",
+    ),
     "compare_sold": Message(
         "You supplied {energy} to members, according to the office. Compare this with your grid "
         "operator's portal.",
         energy="{energy}",
     ),
     "compare_print": Message(
-        "If the document that you read has another name, total or account, do not rely on it. "
-        "Show it to the partner."
+        "If your document shows another name, amount or account than this page, do not rely on "
+        "it. Show it to the partner."
     ),
     "due_unconfirmed": Message("Not confirmed: the amount due"),
     "due_owed": Message("The office states that you owe {amount}.", amount="{amount}"),
@@ -285,9 +296,13 @@ TEXTS = {
         "your earlier documents and your bank statements."
     ),
     "account_unconfirmed": Message("Not confirmed: the account"),
-    "account_named": Message("The document names {iban}.", iban="{iban}"),
+    "account_none": Message("The document's data name no account."),
     "account_advice": Message(
         "Before you transfer money, compare the account with the one in your contract."
+    ),
+    "number_unconfirmed": Message("Not confirmed: the number"),
+    "number_advice": Message(
+        "If you get this total for this period under a second number, do not pay twice."
     ),
     "in_total": Message("as the office states; part of the confirmed total"),
     "set_off": Message(
@@ -351,8 +366,8 @@ TEXTS = {
     ),
     "unknown-total.title": Message("The total cannot be confirmed here"),
     "unknown-total.text": Message(
-        "The energy matches, but this partner's records do not show the document's total. If you "
-        "have only just received it, ask the partner before you pay."
+        "This partner's records do not show the document's total, for example because its period "
+        "is archived. If you have only just received it, ask the partner before you pay."
     ),
     "erased.title": Message("This can no longer be confirmed"),
     "erased.text": Message(

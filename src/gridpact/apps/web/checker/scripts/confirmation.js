@@ -43,16 +43,16 @@ function describeDocument(stored) {
   const purpose = isInvoice ? (hasPenalties ? "penalties" : "invoice") : "credit";
   return element("p", {},
     element("strong", {}, say(stored.cancels ? "cancellation" : purpose, stored)),
-    ` · ${(isInvoice ? stored.buyer : stored.seller).name}`,
+    element("br"), (isInvoice ? stored.buyer : stored.seller).name,
     element("br"), days(stored.first_day, stored.last_day));
 }
 
 /** Ask the member to compare its energy, unless a witness has confirmed every day. */
-function askForComparison({ readings, energyWh, isInvoice, cancels }) {
+function askForComparison({ readings, energyWh, isInvoice, cancels, seller }) {
   const isWitnessed = !readings.released && !readings.unconfirmed;
   if (isWitnessed || cancels || !energyWh) return null;
-  const text = say(isInvoice ? "compare_bought" : "compare_sold", { energy: energy(energyWh) });
-  return element("p", { className: "energy" }, text);
+  const key = seller ? "compare_seller" : isInvoice ? "compare_bought" : "compare_sold";
+  return say(key, { energy: energy(energyWh) });
 }
 
 /** Return the green box. */
@@ -61,13 +61,15 @@ export function confirmationBox(found) {
   const stored = confirmed.has("number") ? claims.stored : null;
   const label = nameAmount(found);
   const rows = mayOwe(found) ? listConfirmedAccounts(found) : [];
+  if (label === "pay_now" && !rows.length) rows.push([say("account"), say("see_below")]);
   if (mayOwe(found) && confirmed.has("reference")) {
     rows.push([say("reference"), inGroups(stored.reference)]);
   }
   return verdict("proved", say("confirmed"),
-    stored && describeDocument(stored),
+    stored ? describeDocument(stored) : say("period", { period: found.period.split(".")[0] }),
     element("p", { className: "due" },
       say(label), element("strong", {}, money(absolute(claims.total), paper.currency))),
+    !confirmed.has("due") && !paper.cancels && say("due_below"),
     rows.length > 0 && facts(rows),
     label === "pay_now" && say("unless_debited"),
     stored?.cancels && say("takes_back", { old: stored.cancels }),
@@ -77,9 +79,10 @@ export function confirmationBox(found) {
     element("p", { className: "caution" }, say("compare_print")));
 }
 
-const aside = (className, title, ...texts) =>
-  element("div", { className: `aside ${className}` },
-    element("h3", {}, title), ...texts.map((text) => element("p", {}, text)));
+/** A note below the box, with a value as the office states it, and advice on checking it. */
+const aside = (className, title, value, advice) =>
+  element("div", { className: `aside ${className}` }, element("h3", {}, title),
+    element("p", {}, element("strong", {}, value)), element("p", { className: "note" }, advice));
 
 /** Name the amount due as the office's statement, unless the partner has confirmed it. */
 function describeDue({ document: paper, claims: { due, stored }, confirmed }) {
@@ -91,18 +94,26 @@ function describeDue({ document: paper, claims: { due, stored }, confirmed }) {
   return aside("set-off", say("due_unconfirmed"), text, say("due_reason"));
 }
 
+/** Name the number as unconfirmed, if it is. The same bill could then come under a second one. */
+function describeNumber({ document: paper, confirmed }) {
+  if (confirmed.has("number")) return null;
+  const name = say(paper.cancels ? "cancellation" : paper.purpose, paper);
+  return aside("number", say("number_unconfirmed"), name, say("number_advice"));
+}
+
 /** Name the account to pay to as unconfirmed, if it is. */
 function describeAccount(found) {
   const { document: paper, claims } = found;
   if (!mayOwe(found) || listConfirmedAccounts(found).length) return null;
   const iban = claims.accounts[0] ?? (paper.isInvoice ? compactIban(paper.payee) : "");
-  const named = iban ? [say("account_named", { iban: inGroups(iban) })] : [];
-  return aside("account", say("account_unconfirmed"), ...named, say("account_advice"));
+  const named = iban ? inGroups(iban) : say("account_none");
+  return aside("account", say("account_unconfirmed"), named, say("account_advice"));
 }
 
 /** Return the notes on the values that matter for a payment, and that are not confirmed. */
 export function unconfirmedParts(found, isPartial) {
   // Without the green box, nothing else would show a confirmed account.
   const accounts = isPartial && mayOwe(found) ? listConfirmedAccounts(found) : [];
-  return [accounts.length > 0 && facts(accounts), describeDue(found), describeAccount(found)];
+  const notes = [describeDue, describeAccount, describeNumber].map((describe) => describe(found));
+  return [accounts.length > 0 && facts(accounts), ...notes];
 }

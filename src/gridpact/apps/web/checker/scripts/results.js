@@ -23,6 +23,8 @@ const BILL_PARTS = [
 /** A bargain's transfer has the kind of a sale, but no energy. */
 const isTransfer = (line) => line.reference.endsWith(".transfer");
 
+const instruction = (key) => element("p", { className: "instruction" }, say(key));
+
 /** Say why nothing is proved, and what to do. */
 export function refusalParts({ reason, message, values }) {
   let tone = [...UNCHECKED, ...UNDECIDED].includes(reason) ? "unchecked" : "refused";
@@ -32,10 +34,9 @@ export function refusalParts({ reason, message, values }) {
     if (name in values) told[name] = money(values[name], values.currency);
   }
   const isSure = tone === "refused" && reason !== "mistyped";
-  const order = (key) => element("p", { className: "order" }, say(key));
   const texts = [
-    isAtPartner && tone !== "unchecked" && order("do_not_pay"),
-    reason === "not-yet" && order("do_not_pay_yet"),
+    isAtPartner && tone !== "unchecked" && instruction("do_not_pay"),
+    reason === "not-yet" && instruction("do_not_pay_yet"),
     say(`${reason}.text`, told),
     isSure && say(isAtPartner ? "tell_partner" : "ask_first"),
   ];
@@ -70,6 +71,7 @@ function ofDocument(found) {
   const whose = say("in_record", { name: paper.name, member });
   const summary = isConfirmed && !isPartial ? [confirmationBox(found)] : [
     verdict(isPartial ? "partly" : "proved by-code", say(title),
+      isOmitted && instruction("do_not_pay_yet"),
       isOpen && say("partly_text"), isDoubtful && say(`recipient_${recipient}`),
       isConfirmed ? say("total_confirmed") : !isOpen && say("proved_text"), relation,
       // The check reads the data in the PDF, and a forger can print other figures on its page.
