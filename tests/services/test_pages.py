@@ -103,7 +103,7 @@ def test_a_guest_sets_a_price_and_sees_it_trade(tmp_path: Path, scenario, phone:
         phone.get_by_role("button", name="home-1").click()
         phone.get_by_role("link", name="Your trading").click()
         phone.get_by_label("Offer from").fill("12.5")
-        phone.get_by_role("button", name="Save limits").click()
+        phone.get_by_role("button", name="Save price limits").click()
         phone.get_by_text("Orders and trades").click()
         served.call(clocks[0].go_to(clocks[0].now_s + 5 * HOUR_S))
         phone.get_by_text("from 12.5 ct/kWh").first.wait_for()  # the page updates itself

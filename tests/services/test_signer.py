@@ -156,7 +156,7 @@ def test_a_restored_validator_stays_silent(tmp_path: Path) -> None:
             behind = show(chain.home / "signer").behind
             assert (behind is None) == (attempt == "allowed")
         log = (chain.home / "signer" / "signer.log").read_text()
-        assert "an operator must run `gridpact validator signer allow`" in log
+        assert "an administrator must run `gridpact validator signer allow`" in log
         assert "comes before" in log
 
     asyncio.run(run())

@@ -273,10 +273,10 @@ def sign_in(ada: KeyboardUser, invitation: str) -> None:
 
 def set_limit_and_see_it_trade(ada: KeyboardUser) -> None:
     ada.press("Your trading", "Never pay more than")
-    ada.expand("Limits for orders")
+    ada.expand("Price limits for orders")
     ada.expand("Choose your own quote")
     ada.type({"Bid up to": "26.5", "Own bid": "25.5"})  # with a network fee of 5 ct
-    ada.press("Save limits", "Your price limits are saved")
+    ada.press("Save price limits", "Your price limits are saved")
     ada.expand("Orders and trades")
     # The page refreshes itself. A night without sun lasts about 100 seconds.
     trade = ada.page.locator("#trades li", has_text=re.compile(r"Bought.*up to 26\.5", re.DOTALL))

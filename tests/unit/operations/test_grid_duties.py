@@ -85,7 +85,7 @@ def test_a_member_sees_its_limits_and_the_energy_that_was_not_shared(sunny):
         assert 'class="cable voltage" d="M' in drawn
         assert "cable congested" not in drawn
         switch_member(client, "m1")
-        assert "no limit on this day" in words_of(client.get("/me/grid"))
+        assert "no grid limit on this day" in words_of(client.get("/me/grid"))
 
 
 def test_congestion_of_fewer_than_five_connections_is_not_public(tmp_path):

@@ -133,7 +133,7 @@ def test_an_outdated_database_is_an_error_also_without_the_revision_file(office)
     with pytest.raises(InputError, match="outdated copy"):
         Office.open(office.folder)
     (office.folder / "office.revision").unlink()
-    with pytest.raises(InputError, match="lack members that the ledger has: m3"):
+    with pytest.raises(InputError, match="lacks members that the ledger has: m3"):
         Office.open(office.folder)
 
 

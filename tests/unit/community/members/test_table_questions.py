@@ -103,6 +103,11 @@ def test_an_unread_column_of_factors_is_asked_about(office):
     assert list_ids(folder) == ["column:Participation factor"]
 
 
+@pytest.mark.parametrize("label", ["Individual price", "Individueller Preis", "Own price"])
+def test_an_unread_column_named_like_the_form_s_price_is_asked_about(office, label):
+    assert list_ids(start(office, {label: "0.2"})) == [f"column:{label}"]
+
+
 def test_erasure_deletes_the_replaced_values(office):
     folder = start(office, {})
     for change in (MANDATE, {}, MANDATE):

@@ -131,7 +131,7 @@ def test_only_invoices_through_the_organiser_are_in_its_books(market):
     assert {row.voucher for row in records.journal} == {ADA_TO_SOL, BEN_TO_SOL}
     (reminder,) = plan_reminders(market, records, LATER, 14).reminders
     assert [(item.number, item.cents) for item in reminder.items] == [(BEN_TO_SOL, 192)]
-    with pytest.raises(InputError, match="settled directly with Rosa"):
+    with pytest.raises(InputError, match="payable directly to Rosa"):
         pay_cash(market, BEN_TO_ROSA, 144)
 
 
@@ -354,7 +354,7 @@ def test_a_direct_invoice_that_was_paid_to_the_organiser_is_explained(market, tm
         f"17.12.2026;2,88;DE89370400440532013000;{reference}\n18.12.2026;-1,00;;Porto\n"
     )
     question = book(market, [path], key_of(market), LATER).unmatched[0]
-    assert f"{BEN_TO_ROSA} is settled directly with Rosa" in str(question.note)
+    assert f"{BEN_TO_ROSA} is payable directly to Rosa" in str(question.note)
     assert not question.candidates
     books = Reconciliation(market)
     for text in (f"Rechnung {BEN_TO_ROSA}", " ".join(reference.lower())):

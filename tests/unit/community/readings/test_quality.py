@@ -105,7 +105,7 @@ def test_without_the_setting_provisional_values_are_billed_and_corrected_later(o
 def test_an_older_report_does_not_replace_final_values(office):
     take(office, write_day(office, {5: "L2", 6: "L3"}))
     older = write_day(office, dict.fromkeys(range(24), "L3"), kwh=2)
-    assert "already has final values for Ada Moser" in run("import", office, older)
+    assert "already has definitive readings for Ada Moser" in run("import", office, older)
     office.read()
     (point,) = energy_of(office, "m1", DAY).points
     assert point.taken_wh == point.allocated_wh == [1000] * 6 + [2000] + [1000] * 17
@@ -171,7 +171,7 @@ def test_the_web_office_waits_for_final_values(office):
         preview = send_files(client, "/office/readings", report)
         assert "has provisional values for Ada Moser" in words_of(preview)
         take(office, report)
-        assert "November 2026 waits for final readings" in words_of(client.get("/office"))
+        assert "November 2026 waits for definitive readings" in words_of(client.get("/office"))
         periods = client.get("/office/closing")
-        assert "turn off waiting for final values" in words_of(periods)
+        assert "turn off waiting for definitive readings" in words_of(periods)
         assert "/2026-11/preview" not in periods.text

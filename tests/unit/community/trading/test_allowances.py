@@ -221,9 +221,11 @@ def test_a_member_sees_its_shortfall_and_sets_its_prices(story, tmp_path):
         open_as(client, site, Role.MEMBER, "m1")
         page = client.get("/me/allowances")
         assert all(text in page.text for text in ("€1.40", "6.4 kg", "1.4 kg at up to 30.0"))
-        rejected = submit(client, page, "Save limits", buy_allowances_below="201")
+        rejected = submit(client, page, "Save price limits", buy_allowances_below="201")
         assert list(read_errors(rejected)) == ["buy_allowances_below"]
-        submit(client, page, "Save limits", buy_allowances_below="150", sell_allowances_above="")
+        submit(
+            client, page, "Save price limits", buy_allowances_below="150", sell_allowances_above=""
+        )
     assert read_instructions(Office.open(folder), read_people(folder)[0]) == {
         "buy_allowances_below": 150
     }

@@ -221,7 +221,7 @@ def _print_parts(
             shown = f"{energy_wh} Wh" if energy else ""
             typer.echo(f"  {label:<14} {shown:>12} {money(sign * nano):>16}")
     if transfer_nano:
-        typer.echo(f"  {'Transfer from the bargain':<27} {money(sign * transfer_nano):>16}")
+        typer.echo(f"  {'Side payment':<27} {money(sign * transfer_nano):>16}")
 
 
 def _print_fields(value: Wire, currency: str, left_out: Sequence[str] = ()) -> None:

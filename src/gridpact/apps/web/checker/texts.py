@@ -52,7 +52,7 @@ TEXTS = {
         "Days that the witness {names} confirmed: {count}", names="{names}", count="{count}"
     ),
     "days_released": Message(
-        "Days that {names} released without the witness's confirmation: {count}",
+        "Days that {names} accepted without the witness's confirmation: {count}",
         names="{names}",
         count="{count}",
     ),
@@ -97,7 +97,7 @@ TEXTS = {
     "kind_5": Message("to the grid"),
     "kind_6": Message("undeliverable"),
     "kind_7": Message("lost deposit"),
-    "kind_8": Message("transfer", context="checker"),
+    "kind_8": Message("side payment", context="checker"),
     "kind_9": Message("compensation"),
     "kind_10": Message("handling fee"),
     "kind_11": Message("damages"),

@@ -55,7 +55,7 @@ def test_members_take_every_step_with_their_own_keys(market):
     rosa.withdraw_offer(rosa.offer_share(500_000, 0, FIRST, notice_days=14))
     rosa.offer_share(250_000, 120_000, FIRST, notice_days=14, buyer="m2")
     (offer,) = ada.fetch_contracts().offers
-    with pytest.raises(InputError, match="differs from the office's records"):
+    with pytest.raises(InputError, match="differs from the office's database"):
         ada.accept_offer(structs.replace(offer, price_micro_per_kwh=1), FIRST)
     contract = ada.accept_offer(offer, FIRST)
     with pytest.raises(InputError, match="control characters"):

@@ -26,7 +26,7 @@ from tests.unit.community.actions.corrections.test_timeline import (
 
 # ruff: noqa: F811 - The fixtures are imported.
 PATH = "/office/corrections"
-BILL, LEAVE = "Bill the difference with the next documents", "Leave these periods as invoiced"
+BILL, LEAVE = "Bill the difference with the next invoices", "Leave these periods as invoiced"
 
 
 @pytest.fixture

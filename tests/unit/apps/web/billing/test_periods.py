@@ -56,7 +56,7 @@ def test_a_correction_can_be_followed_from_either_period(own, tmp_path):
         assert "Invoice Correction 248.0 €29.76 -€0.48 €29.28" in text
         assert 'data-finding="estimated_values"' in page.text
         assert "Issued on 2 January 2027" in words_of(press(office, page, "Issue 2 documents"))
-        assert "on the documents of December 2026" in words_of(office.get(NOVEMBER))
+        assert "credit notes of December 2026" in words_of(office.get(NOVEMBER))
 
 
 def test_months_without_readings_are_one_row(own):
@@ -67,7 +67,7 @@ def test_months_without_readings_are_one_row(own):
 def test_a_cancelled_document_is_replaced(office):
     page = office.get("/office/documents/2026-0001/cancel")
     assert "Ada Moser Period November 2026 Total €28.80" in words_of(page)
-    page = press(office, page, "Cancel the document")
+    page = press(office, page, "Confirm the cancellation")
     assert "2026-0001 is cancelled by 2026-0003" in page.text
     named = "2026-0001 (Ada Moser) is cancelled"
     assert named in words_of(page)
@@ -76,7 +76,7 @@ def test_a_cancelled_document_is_replaced(office):
     assert "Members pay €28.80 1 invoice" in words_of(page)
     assert "Total of 4 documents €4.80" in words_of(page)
     assert "Total of 1 document " in words_of(office.get(f"{NOVEMBER}?q=sun"))
-    assert "Cancel the document" not in office.get("/office/documents/2026-0003/cancel").text
+    assert "Confirm the cancellation" not in office.get("/office/documents/2026-0003/cancel").text
     assert office.get("/office/documents/2026-0099/cancel").status_code == 404
 
 

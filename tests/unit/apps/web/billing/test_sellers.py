@@ -19,7 +19,7 @@ def test_the_office_bills_each_pair_and_a_buyer_pays_its_seller(tmp_path):
         assert "4 documents issued." in press(office, page, "Issue 4 documents").text
         page = office.get("/office/documents/2026-m1-0002/cancel")
         assert "Member Ben Seller Rosa" in words_of(page)
-        assert "Cancels 2026-m1-0002" in words_of(press(office, page, "Cancel the document"))
+        assert "Cancels 2026-m1-0002" in words_of(press(office, page, "Confirm the cancellation"))
         press(office, office.get("/office/closing/2026-11/preview"), "Issue 1 document")
         assert "Replaces 2026-m1-0002" in words_of(office.get("/office/closing/2026-11"))
     market.read()

@@ -129,7 +129,9 @@ def test_a_cancelled_invoice_asks_for_nothing(office):
 def test_a_payment_for_a_cancelled_invoice_waits_for_the_replacement(office):
     pay(office, "2026-0001", "28,80")
     cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
-    assert describe(office, 3) == "Open: €28.80 will be set off against the new document"
+    assert (
+        describe(office, 3) == "Open: €28.80 will be set off against the new invoice or credit note"
+    )
 
 
 def test_a_smaller_replacement_refunds_the_difference(office):

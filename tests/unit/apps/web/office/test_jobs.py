@@ -117,7 +117,7 @@ def test_a_failed_job_can_be_sent_again(own, monkeypatch):
         raise StoreError("The disk is full.")
 
     with clicking(own) as office:
-        _, form = read_form(office.get(CANCEL), "Cancel the document")
+        _, form = read_form(office.get(CANCEL), "Confirm the cancellation")
         with monkeypatch.context() as patch:
             patch.setattr(billing, "cancel", fail)
             assert 'role="alert"' in ended(office, office.post(CANCEL, data=form)).text
@@ -137,7 +137,7 @@ def test_jobs_queue_and_each_session_sees_its_own(own, monkeypatch):
     monkeypatch.setattr(progress, "FIRST_S", 0.01)
     with clicking(own) as office:
         other = open_session(office, "deputy", Role.OPERATOR)
-        _, form = read_form(office.get(CANCEL), "Cancel the document")
+        _, form = read_form(office.get(CANCEL), "Confirm the cancellation")
         first = office.post(CANCEL, data=form)
         assert started.wait(HANG_S)
         assert office.post(CANCEL, data=form).url == first.url

@@ -97,7 +97,7 @@ def test_a_target_is_chosen_copied_to_and_removed(own, office, tmp_path):
     press(office, "Copy now")
     assert read_state(office) == ["current"]
     assert "2 generations" in office.get(PATH).text
-    assert list_codes(press(office, "Remove the target")) == {"earlier_records_remain"}
+    assert list_codes(press(office, "Remove the copy destination")) == {"earlier_records_remain"}
     assert (read_choice(own), list_titles(office)) == (None, [NO_COPY])
     assert office.post(f"{PATH}/copy").status_code == 422
 
@@ -150,7 +150,7 @@ def test_exports_wait_for_an_absent_target_until_they_are_released(own, office, 
     assert list_titles(office) == []
     monkeypatch.setattr(status, "STALE_AFTER_S", -1)
     assert list_titles(office) == ["The copy is out of date"]
-    press(office, "Release without a copy")
+    press(office, "Send without a copy")
     assert all("content-disposition" in office.get(path).headers for path in EXPORTS)
     assert (read_state(office), usb.exists()) == (["behind"], False)
 
@@ -193,7 +193,7 @@ def test_another_folders_copy_is_replaced_only_by_a_person_who_has_seen_it(
     foreign = take_over(own, tmp_path)
     assert list_codes(submit(office, page, "Keep the changes", confirmed="on")) == {"plan_outdated"}
     assert (read_state(office)[0], read_target_status(own).confirmed) == ("diverged", foreign)
-    assert list_titles(office)[0] == "The copy has other records"
+    assert list_titles(office)[0] == "The copy has other data"
     (own / INVOICE).write_bytes(content)
     assert press(office, "Replace the copy").status_code == 422
     press(office, "Replace the copy", confirmed="on")

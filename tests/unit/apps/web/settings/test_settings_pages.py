@@ -340,7 +340,7 @@ def test_market_terms_change_from_a_future_day(trading):
     assert "also replaces" not in words_of(page)
     with clicking(trading) as office:
         page = save(office, "/market", feed_in="7", since="2026-12-20")
-    assert "also replaces values of the terms from 1 January 2027" in words_of(page)
+    assert "also replaces values of the market terms from 1 January 2027" in words_of(page)
 
 
 def test_new_hours_do_not_silently_apply_before_the_chosen_day(own, office):
@@ -377,6 +377,6 @@ def test_a_consortiums_past_fee_leads_to_a_proposal_and_then_to_the_question(tmp
         office.post("/network/proposals/new", data={"kind": "fees"})
     approve_by_partners(folder, 1)
     with clicking(folder) as office:
-        button = "Bill the difference with the next documents"
+        button = "Bill the difference with the next invoices"
         submit(office, office.get(CORRECTIONS), button, answer="bill")
     assert sum(row.net_cents for row in list_waiting_rows(Office.open(folder))) == 3 * 100

@@ -196,7 +196,7 @@ def test_a_trading_community_runs_its_node_with_the_sealed_duty_key(tmp_path, wi
 def test_an_earlier_generation_with_later_documents_stays_unconfirmed(lost, wizard):
     with serve(wizard) as client:
         newest = check_copy(client, wizard, **lost.fields)
-        earlier = submit(client, newest, "Check this generation")
+        earlier = submit(client, newest, "Check this daily version")
         # Neither the page of the other generation nor a missing answer installs this one.
         submit(client, newest, NO, answer="no")
         submit(client, earlier, NO)

@@ -333,8 +333,8 @@ def test_nothing_leaves_without_a_copy_unless_a_person_releases_it(partners):
             assert not server.taken
             page = client.get(BACKUPS)
             (office / "payments/unseen.xml").touch()
-            assert press(client, page, "Release without a copy").is_error
-            press(client, client.get(BACKUPS), "Release without a copy")
+            assert press(client, page, "Send without a copy").is_error
+            press(client, client.get(BACKUPS), "Send without a copy")
             assert all(client.get(path).is_success for path in downloads)
     (office / "payments/debits.xml").write_text("<other-debits/>")
     assert list_held_back(office) == [office / "payments/debits.xml"]

@@ -115,7 +115,7 @@ def test_an_export_waits_for_the_copy_or_a_release(billed):
 
 def test_another_target_frees_no_file_before_it_has_a_copy(billed, tmp_path, monkeypatch):
     def fail(*_):
-        raise TargetError(Message("The target is full. Free some space there."))
+        raise TargetError(Message("The copy destination is full. Free some space there."))
 
     with billed.unplug():
         billed.apply(CancelDocument("2026-0001"))

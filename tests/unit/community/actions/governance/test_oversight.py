@@ -153,11 +153,11 @@ def test_a_release_covers_only_the_readings_that_were_shown(net):
         net.report(29, sun=1.6)
         with pytest.raises(InputError):
             release_readings(net.third, key, plan)
-        page = press(client, page, "Release")
+        page = press(client, page, "Accept the readings")
         assert list_causes(net) == {("29", "m2"): ["not_compared"]}
-        press(client, page, "Release")
+        press(client, page, "Accept the readings")
         assert list_causes(net) == {}
-        assert "released by a partner" in words_of(client.get("/network"))
+        assert "accepted by a partner" in words_of(client.get("/network"))
 
 
 def test_only_a_third_validators_operator_can_release_in_the_web_app(net):
