@@ -65,7 +65,7 @@ def describe_values(
         "due": "" if claim.cancels else f"the amount due of {data.due} {claim.currency}",
         "account": account and f"the account {account}",
     }
-    texts = ["confirmed by this partner, whose ledger has no cancellation of it:"]
+    texts = ["confirmed, and not cancelled on that ledger:"]
     texts += [f"  {values[name]}" for name in confirmed if name != "due"]
     if "due" in confirmed and claim.total_nano < 0:
         payee = f" to {account}" if "account" in confirmed else ""
@@ -76,7 +76,7 @@ def describe_values(
     days = count_days(comparison.readings.days)
     if comparison.energy_wh and (days.unconfirmed_days or days.released_days):
         energy = kwh_text(comparison.energy_wh, 3)
-        texts.append(f"  {energy} were billed; compare them with your grid operator's portal")
+        texts.append(f"  {energy} kWh were billed; compare them with your grid operator's portal")
     unconfirmed = [name for name, text in values.items() if text and name not in confirmed]
     if unconfirmed:
         texts.append("NOT confirmed, only stated by the office:")

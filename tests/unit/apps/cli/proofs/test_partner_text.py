@@ -239,7 +239,9 @@ def test_a_changed_account_is_not_confirmed_once_the_partner_states_the_true_one
     run("community", "close", consortium.office, "2026-10")
     document, pdf = list_issued(consortium)[0]
     assert verify(consortium, pdf) == (0, "issued", ["total", "number", "reference", "due"])
-    assert OTHER_ACCOUNT not in "".join(read_box(consortium, read_attachments(pdf)))
+    box = "".join(read_box(consortium, read_attachments(pdf)))
+    assert OTHER_ACCOUNT not in box
+    assert "8.000 kWh" in box  # No witness vouches for them.
     state_account(consortium)
     assert verify(consortium, pdf) == (2, "other-account", [])
     state_account(consortium, f"\ufeff{ACCOUNT}  # until October\r\n\nde02 1203 0000 0000 2020 51")
