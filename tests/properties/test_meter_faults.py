@@ -244,7 +244,7 @@ def test_restarts_and_changes_of_source_lose_only_their_outage(seed, tmp_path):
     check_slots(home, device, run_reader(tmp_path / "meter.sqlite", device, rng))
 
 
-@cases("seed", range(12), range(12, 200))
+@cases("seed", [*range(12), 76, 103], range(200, 400))
 def test_steps_back_up_are_not_counted_or_else_not_measured(seed, tmp_path):
     rng = Random(seed)
     home = Home(rng)

@@ -49,7 +49,8 @@ def find_step_back(state: RegisterState, rise: Sample, after: Sample, limits: Li
         # A step exceeds its fall by the energy of the restart's outage, which is usually small.
         most_milliwh = low_milliwh * 3 // 2 + tolerance + state.fallen_milliwh // 8
         is_step = least_milliwh <= rest_milliwh <= most_milliwh
-    return min(increase, state.fallen_milliwh) if is_step else 0
+    # The load that went on meanwhile is no part of the step; it may have been a little lower.
+    return min(increase - low_milliwh * 5 // 6, state.fallen_milliwh) if is_step else 0
 
 
 def _find_loads_w(
