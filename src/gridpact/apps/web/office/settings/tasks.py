@@ -75,9 +75,9 @@ def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
         detail = Message("Prices from the settings are billed only after a proposal.")
         path = "/network/proposals/new?kind=prices"
         tasks.append(Task(title, detail, Message("Propose"), path, "network"))
-    tasks += _list_quote_tasks(snapshot, now.date())
     if is_demo(office.folder):
         return tasks
+    tasks += _list_quote_tasks(snapshot, now.date())
     if not (restore := read_restore(office.folder)).is_reviewed:
         title = restore.title
         detail = Message(
