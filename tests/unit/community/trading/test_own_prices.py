@@ -143,7 +143,8 @@ def test_a_script_without_the_passphrase_stores_prices_for_the_agents_to_sign(tm
     run("community", "members", folder, table, *unlocked)
     printed = enter(folder, "m1", "--retail", 18)
     assert (printed["retail_micro_per_kwh"], printed["binds_from"]) == (180_000, None)
-    assert [item["code"] for item in printed["findings"]] == ["supplier_prices_unsigned"]
+    codes = [item["code"] for item in printed["findings"]]
+    assert codes == ["quotes_exclude_member", "supplier_prices_unsigned"]
     run("community", "advance", folder, day(1), *unlocked)
     assert list_bound_retail(folder, 1) == [180_000]
     file.write_text("another passphrase")
@@ -162,7 +163,8 @@ def test_the_office_signs_beside_the_node_but_only_with_keys_that_it_may_use(fol
     community.apply(SuspendMemberKey("m1"))
     own, suspended = (enter(folder, name, "--retail", 18) for name in ("m3", "m1"))
     assert (own["binds_from"], own["findings"]) == (None, [])
-    assert [item["code"] for item in suspended["findings"]] == ["supplier_prices_unsigned"]
+    codes = [item["code"] for item in suspended["findings"]]
+    assert codes == ["quotes_exclude_member", "supplier_prices_unsigned"]
     assert read_record(folder) is None
     assert read_record(folder, "m3").retail_micro_per_kwh == 250_000
     (finding,) = check_self_signed_prices(Office.open(folder))
