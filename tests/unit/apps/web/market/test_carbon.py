@@ -25,6 +25,8 @@ from gridpact.apps.web.market.intensity import DayFactors, mix_plants
 from gridpact.apps.web.market.privacy import has_anonymous_fuels
 from gridpact.apps.web.market.reader import MarketReader
 from gridpact.community.billing.carbon_sources import read_grid_sources
+from gridpact.community.billing.member_carbon import compute_footprint
+from gridpact.community.office import Office
 from gridpact.community.views.energy.types import Slot, SlotQuality
 from gridpact.core.text.translation import Translator
 from gridpact.ledger.carbon.days import CarbonDay
@@ -33,7 +35,6 @@ from gridpact.ledger.settlement.carbon import NO_CARBON
 
 POINTS = [f"{ADA[:-2]}{number}" for number in range(10, 21)]
 SERIES = "<b>#x_y & $z"
-GAS, SOLAR = "m11", "m6"
 
 
 def build_community(parent):
@@ -77,33 +78,38 @@ def test_streets_have_the_stored_energies_and_a_visitor_learns_nothing_of_one_un
     page, state = visit(folder, is_demo=True)
     carbon = state.details.streets
     # The grid has 400 g for six hours and 100 g for 18, and half of the local power is from gas.
-    assert (carbon.plants_g_per_kwh, carbon.grid_g_per_kwh) == (300, 175)
-    assert carbon.streets == [("Ahornweg", round(0.4 * 300 + 0.6 * 175), 40)]
+    assert carbon.grid_g_per_kwh == 175
+    assert carbon.streets == [("Ahornweg", round(0.4 * 300 + 0.6 * 175))]
     assert carbon.sources == ([SERIES], 24, 6)
     assert (state.has_fuel, state.carbon.grid_mg_per_kwh) == (True, 400_000)
     assert "&lt;b&gt;#x_y" in page.text
     assert visit(folder, is_demo=False)[1].details.streets is None
 
 
-def test_the_invoice_and_the_members_page_name_the_series_and_its_gaps(folder):
+def test_the_members_page_has_the_invoices_carbon_and_names_the_series_and_its_gaps(folder):
     (invoice,) = list_documents(folder, "m1")
     pages = PdfReader(find_pdf(folder, invoice)).pages
     printed = " ".join(word for page in pages for word in page.extract_text().split())
     with browse(folder, "m1") as client:
         page = client.get("/me?period=month&day=2026-11-30")
     assert SERIES not in page.text
-    assert SERIES in printed
-    for text in (printed, words_of(page)):
-        assert all(part in text for part in ("#x_y", "6 of 24", "5.4 kg"))
+    assert all(part in words_of(page) for part in ("#x_y", "6 of 24", "5.4 kg"))
+    assert "5.4 kg" in printed
 
 
-def test_only_energy_without_a_fuel_is_compared_with_the_grid(folder):
-    def read_page(member):
-        with browse(folder, member) as client:
-            return words_of(client.get("/me?day=2026-11-30"))
+def test_untraced_energy_is_estimated_unless_it_may_be_from_a_fuel(folder):
+    view = Office.open(folder).view
+    traced = date(2026, 11, 30), 9_600, 14_400
 
-    assert "if from grid 1.9 kg for 4.8 kWh sold" in read_page(SOLAR)  # at the day's term
-    assert "would have caused" not in read_page(GAS) + read_page("m1")
+    def compute(bought_wh, factor=None):
+        return compute_footprint(view, "m1", [traced, (date(2026, 12, 1), bought_wh, 1000)], factor)
+
+    own = compute_footprint(view, "m1", [traced], None)
+    assert (own.mass_ug, own.is_estimated, own.market_based_ug) == (5_400_000_000, False, None)
+    # The day's term is 400 g/kWh, and the office's setting replaces it.
+    assert compute(0)[:3] == (5_800_000_000, True, ["2026-11-30"])
+    assert compute(0, 100_000).mass_ug == 5_500_000_000
+    assert compute(1) is None
 
 
 def test_a_day_without_a_record_counts_as_lacking_the_series():
