@@ -75,5 +75,5 @@ def test_a_member_that_only_bids_sees_its_transfer_on_pages_and_on_its_credit_no
     assert "Side payment" in row.what
     assert note.total_cents == round(1.2 * row.net_cents)
     verified = run("verify", find_pdf(folder, note), "--root", note.check_code)
-    (line,) = (line for line in verified.splitlines() if "transfer" in line)
+    (line,) = (line for line in verified.splitlines() if "side payment" in line)
     assert f"{row.net_cents / 100:.2f}" in line
