@@ -98,9 +98,7 @@ def join_at_edges(
 
 def read_sums(folder: Path, new: Sequence[RegisterSum] = ()) -> dict[str, list[RegisterSum]]:
     """Return the stored sums by the key of their point; `new` replace those that they overlap."""
-    by_point: dict[str, list[RegisterSum]] = {}
-    for item in new:
-        by_point.setdefault(key_of(item.point), []).append(item)
+    by_point = _group_by_point(new)
     bounds = {
         key: np.array(sorted((item.start_s, item.end_s) for item in sums))
         for key, sums in by_point.items()
@@ -113,6 +111,52 @@ def read_sums(folder: Path, new: Sequence[RegisterSum] = ()) -> dict[str, list[R
             if index < len(starts_s) and starts_s[index] < item.end_s:
                 continue
         by_point.setdefault(key, []).append(item)
+    return by_point
+
+
+def prefer_stored_sums(folder: Path, readings: Readings) -> tuple[list[RegisterSum], list[str]]:
+    """Return the sums of an import, with the stored ones where its files begin or end inside them.
+
+    Such a file knows only a part of that time, so its own sums would lose the energy of the rest.
+
+    Returns:
+        The sums, and the points for which the stored sums do not cover that time either.
+    """
+    stored = read_sums(folder) if readings.register_ends else {}
+    new = _group_by_point(readings.register_sums)
+    conflicts = []
+    for first, last in readings.register_ends:
+        key = key_of(first.point)
+        known = stored.get(key, [])
+        for cut in known:
+            if not any(cut.start_s < end.time_s < cut.end_s for end in (first, last)):
+                continue
+            own = new.get(key, [])
+            start_s, end_s = _find_overlapping_span(cut, [*known, *own])
+            kept = [item for item in known if start_s <= item.start_s < end_s]
+            if sum(item.end_s - item.start_s for item in kept) == end_s - start_s:
+                new[key] = kept + [item for item in own if not start_s <= item.start_s < end_s]
+            else:
+                conflicts.append(first.point)
+    return [item for own in new.values() for item in own], list(dict.fromkeys(conflicts))
+
+
+def _find_overlapping_span(first: RegisterSum, sums: Sequence[RegisterSum]) -> tuple[int, int]:
+    """Return the start and end of a sum together with all that overlap it, also through others."""
+    start_s = end_s = 0
+    for item in sorted(sums, key=lambda item: item.start_s):
+        if item.start_s >= end_s:
+            if end_s > first.start_s:
+                break
+            start_s = item.start_s
+        end_s = max(end_s, item.end_s)
+    return start_s, end_s
+
+
+def _group_by_point(sums: Sequence[RegisterSum]) -> dict[str, list[RegisterSum]]:
+    by_point: dict[str, list[RegisterSum]] = {}
+    for item in sums:
+        by_point.setdefault(key_of(item.point), []).append(item)
     return by_point
 
 

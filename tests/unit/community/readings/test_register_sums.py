@@ -1,6 +1,7 @@
 """Estimates add up to the energy that a cumulative register counted across the gap."""
 
 from datetime import date, datetime, timedelta
+from itertools import product
 from random import Random
 
 import pytest
@@ -163,6 +164,27 @@ def test_later_file_that_fills_the_end_of_a_gap_keeps_the_total(office: Office, 
     for file in files:
         import_files(office, file, estimates=True)
     assert sum(read_wh(office, "m1")) == sum(wh[ADA])
+
+
+@pytest.mark.parametrize("estimates", list(product([False, True], repeat=2)), ids=str)
+@pytest.mark.parametrize(
+    "rows", [range(210, 221), range(150, 221), range(150, 206), range(150, 217)], ids=str
+)
+def test_later_file_that_ends_in_a_gap_keeps_the_total(office: Office, tmp_path, rows, estimates):
+    wh, files = write_overlapping_files(tmp_path, [], rows)
+    for file, flag in zip(files, estimates, strict=True):
+        import_files(office, file, estimates=flag)
+    if not estimates[-1]:
+        fill_gaps(office)
+    assert sum(read_wh(office, "m1")) == sum(wh[ADA])
+
+
+def test_later_file_with_a_longer_gap_stops_estimates(office: Office, tmp_path):
+    _, files = write_overlapping_files(tmp_path, [range(215, 250)], range(205, HOURS + 1))
+    import_files(office, files[0], estimates=False)
+    with pytest.raises(InputError):
+        import_of(office, files[1:], FORM, estimates=True)
+    assert import_of(office, files[1:], FORM, estimates=False).doubts
 
 
 def test_a_new_meter_gives_no_sum(office: Office, tmp_path):

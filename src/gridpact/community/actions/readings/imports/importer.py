@@ -69,7 +69,7 @@ from gridpact.community.readings.operator_points import (
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, find_marks
 from gridpact.community.readings.register_ends import bridge_imports, keep_ends
-from gridpact.community.readings.register_sums import keep_sums
+from gridpact.community.readings.register_sums import keep_sums, prefer_stored_sums
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.skipped_days import describe_skipped_days
@@ -165,7 +165,9 @@ def import_of(
         tables = [path for path in files if path not in contents]
         raise add_series_faults(office, tables, options, error) from None
     bridges = list(bridge_imports(office.folder, [first for first, _ in readings.register_ends]))
-    readings = replace(readings, register_sums=[*bridges, *readings.register_sums])
+    sums, conflicts = prefer_stored_sums(office.folder, readings)
+    skipped = [*skipped, *_describe_conflicts(conflicts, estimates=estimates)]
+    readings = replace(readings, register_sums=list(dict.fromkeys([*bridges, *sums])))
     notes += describe_bridges(office, bridges)
     unseen = describe_unseen_directions(office, people, absent)
     plan = plan._replace(
@@ -182,6 +184,22 @@ def import_of(
     plan, aligned = planner.select_updates(plan)
     plan = planner.compare_with_ledger(plan, aligned.imported, files, options)
     return planner.plan_tasks(plan, aligned, backlog)
+
+
+def _describe_conflicts(points: Sequence[str], *, estimates: bool) -> list[Message]:
+    """Return a warning for each point whose gaps fit no earlier import's, or stop its estimates."""
+    warnings = [
+        Message(
+            "{point}: the file begins or ends inside a gap of an earlier import, so estimates "
+            "would not add up to the registers. Merge the files into one with one row for each "
+            "time, and import that.",
+            point=point,
+        )
+        for point in points
+    ]
+    if warnings and estimates:
+        raise InputError([Problem("", warning) for warning in warnings])
+    return warnings
 
 
 def _read_messages(files: Sequence[Path], parsed: Mapping[Path, Content]) -> dict[Path, Content]:
