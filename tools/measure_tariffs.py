@@ -121,7 +121,8 @@ def main(path: str, first_seed: int = 101, streets: int = 10) -> None:
             f"and {auction.mean():.2f} by auction, {auction.sum() / sharing.sum() - 1:+z.1%} "
             f"(streets {by_street.min():+z.1%} to {by_street.max():+z.1%}); "
             f"of {sharing.size} homes, {np.count_nonzero(sharing < 0)} lose by sharing and "
-            f"{np.count_nonzero(auction < 0)} by auction",
+            f"{np.count_nonzero(auction < 0)} by auction; "
+            f"{np.count_nonzero(auction < sharing - 1)} gain over 1 EUR less by auction",
             flush=True,
         )
 
