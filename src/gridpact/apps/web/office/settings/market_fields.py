@@ -121,7 +121,7 @@ QUOTES = Group(
             ),
             Message(
                 "By supply and demand, energy is cheaper when there is a surplus. At each "
-                "member's limit (quotes=limits), members with a cheap supplier can trade too."
+                "member's price limit (quotes=limits), members with a cheap supplier can trade too."
             ),
         ),
     ),
