@@ -198,8 +198,8 @@ def a_pdf_that_was_printed(sent: Sent, chance: Random) -> None:
 
 
 @forgery
-def a_photo(sent: Sent, chance: Random) -> None:
-    sent.whole, sent.code = b"\xff\xd8\xff\xe0" + chance.randbytes(100), "0" * 64
+def a_file_of_another_kind(sent: Sent, chance: Random) -> None:
+    sent.whole, sent.code = b"Dear member, your invoice is attached.", "0" * 64
 
 
 @forgery
