@@ -21,6 +21,7 @@ from gridpact import Community
 from gridpact.apps.web.data.expected_prices import ExpectedPrices
 from gridpact.community.actions.billing.issuance.close import close
 from gridpact.community.actions.members.supplier_prices import SetSupplierPrices
+from gridpact.community.database.supplier_prices import read_supplier_history
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.trading import terms
 from gridpact.community.views.billing.document_texts import translate_document
@@ -229,3 +230,14 @@ def test_expected_and_listed_prices_follow_windows_and_own_prices(tmp_path):
         line.item.hours and line.item.hours.hours: line.steps[0][1].net_micro for line in lines
     }
     assert listed == {None: 320_000, "02:00-03:00": 200_000, "17:00-21:00": 420_000}
+
+
+def test_devices_get_a_suppliers_prices_that_do_not_apply_to_trades(tmp_path):
+    options = "--start", SUNDAY, "--term", "supplier_prices=common"
+    office = found(tmp_path, "auction", *options, table=TABLE)
+    Community(office.folder).apply(SetSupplierPrices("m1", 190_000, 30_000, "17:00-19:00 45"))
+    supplier = read_supplier_history(office.folder)["m1"]
+    prices = ExpectedPrices(office.view, office.settings, "m1", False, supplier=supplier)
+    # The member still pays the neighbours' price, although its supplier is cheaper.
+    assert prices.predict(list_times(MONDAY)[16], None) == (225_000, 190_000, 30_000)
+    assert prices.predict(list_times(MONDAY)[17], None) == (225_000, 450_000, 30_000)
