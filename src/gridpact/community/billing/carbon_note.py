@@ -19,12 +19,20 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 
-def note_carbon(office: Office, member: str, days: Sequence[Day]) -> Message | None:
-    """Return an invoice's note on carbon and certificates, or None if neither is known."""
+def note_carbon(
+    office: Office, member: str, days: Sequence[Day], *, has_estimates: bool = False
+) -> Message | None:
+    """Return an invoice's note on carbon and certificates, or None if neither is known.
+
+    Args:
+        has_estimates: whether some readings were not measured, so that their carbon is estimated.
+    """
     energies = [(day.day, day.community_wh, day.grid_wh) for day in days]
     footprint = compute_footprint(
         office.view, member, energies, office.settings.grid_co2_mg_per_kwh
     )
+    if footprint and has_estimates:
+        footprint = footprint._replace(is_estimated=True, is_market_based_estimated=True)
     carbon = _state_footprint(footprint) if footprint else None
     uses = [office.value(use_key(member, str(day.day)), DailyUse) for day in days]
     if not any(uses):

@@ -222,7 +222,9 @@ class Mode(ABC):
         on_readings: Sequence[Message],
     ) -> Sequence[Message]:
         """Return the notes of a document that the community issues, given those on its readings."""
-        carbon = note_carbon(self.office, member, days) if kind == "invoice" else None
+        if kind != "invoice":
+            return on_readings
+        carbon = note_carbon(self.office, member, days, has_estimates=bool(on_readings))
         return [carbon, *on_readings] if carbon else on_readings
 
     def draft_seller_bills(

@@ -22,14 +22,16 @@ from tests.support.trading_invoices import (
     trade,
 )
 
+from gridpact import Community
 from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.actions.billing.issuance.lost_documents import Sources
 from gridpact.community.billing.carbon_note import note_carbon
 from gridpact.community.billing.comparison_note import note_comparison
-from gridpact.community.billing.drafts import ComparedEnergy
+from gridpact.community.billing.drafts import ComparedEnergy, note_estimates
 from gridpact.community.invoicing.pdf import write_pdf
 from gridpact.community.invoicing.received_pdf import read_pdf
 from gridpact.community.invoicing.types import Day
+from gridpact.community.modes.lookup import get_mode
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.tariffs.prices import Comparison
 from gridpact.core.codec import sha256
@@ -91,6 +93,25 @@ def test_every_page_of_a_market_with_all_features_has_rows(traded, tmp_path, lan
     # Ben took 32 kWh from the grid, at 200 g each.
     assert [figure.replace(",", ".") for figure in list_figures(carbon)] == ["6.4", "6.4"]
     assert len(list_figures(comparison)) == 2
+
+
+def test_the_page_names_the_invoices_mean_price(traded, tmp_path):
+    folder = shutil.copytree(traded, tmp_path / "c")
+    run("community", "close", folder, "2026-11")
+    (invoice,) = list_documents(folder, "m3")
+    saving = Community(folder).summarize_money("m3", NOVEMBER, date(2026, 11, 30)).saving
+    assert len(saving.retail_micro_per_kwh) > 1
+    on_page = list_figures(" ".join(map(str, saving.describe("ct/kWh"))))[0]
+    assert float(on_page) == float(list_figures(invoice.notes[-1])[0].replace(",", "."))
+
+
+def test_carbon_of_readings_that_were_not_measured_is_not_called_traced(traded):
+    mode = get_mode(Office.open(traded))
+    days = [Day(date(2026, 11, 29), 8000, 16_000)]
+    (measured,) = mode.list_notes("m3", "invoice", [], days, [])
+    estimated, _ = mode.list_notes("m3", "invoice", [], days, [note_estimates(1, 1)])
+    assert list_figures(str(estimated)) == list_figures(str(measured))
+    assert str(estimated) != str(measured)
 
 
 def test_carbon_covers_the_days_that_are_not_traced(traded):

@@ -11,7 +11,7 @@ from msgspec import UNSET
 
 from gridpact.community.billing.drafts import average_network_fee
 from gridpact.community.tariffs.prices import Comparison, get_grid_price
-from gridpact.community.views.summary.types import Saving
+from gridpact.community.views.summary.types import MeanPrice, Saving
 from gridpact.core.text.translation import Message
 from gridpact.core.units import NANO_PER_CENT, PERMILLE
 from gridpact.energy.tables.calendar import days_between
@@ -98,6 +98,12 @@ class Comparer(NamedTuple):
             for supply in supplies
             if supply.first_day < document.first_day and not is_sale
         )
+        mean = MeanPrice()
+        for supply in supplies:
+            # A correction's negative weight could put the mean beyond all prices.
+            if supply.first_day >= document.first_day and supply.energy_wh > 0:
+                price = supply.prices.feed_in if is_sale else supply.prices.retail
+                mean += MeanPrice.weigh(supply.energy_wh, price)
         saving = Saving(
             sign * (elsewhere_cents - energy_cents),
             sign * (counted.total_cents - energy_cents),
@@ -109,6 +115,8 @@ class Comparer(NamedTuple):
             cost_nano,
             round_cents(bought_wh * fee + corrected_fee_nano),
             has_mean_prices=any(supply.is_mean for supply in supplies),
+            retail_mean=MeanPrice() if is_sale else mean,
+            feed_in_mean=mean if is_sale else MeanPrice(),
         )
         return saving, supplies
 

@@ -27,7 +27,7 @@ from gridpact.community.views.summary.documents import (
     sum_corrected_vat_cents,
 )
 from gridpact.community.views.summary.member_prices import MemberPrices
-from gridpact.community.views.summary.types import Accrual, MoneySummary, Saving
+from gridpact.community.views.summary.types import Accrual, MeanPrice, MoneySummary, Saving
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.core.units import PERMILLE
@@ -135,10 +135,13 @@ class MoneyView:
         cost_nano: Fraction | int = 0
         retail, feed_in, network_fees = set(), set(), set()
         has_mean_prices = False
+        retail_mean = feed_in_mean = MeanPrice()
         for day, totals in days.items():
             supplies = [row for row in invoiced if row.first_day <= day <= row.last_day]
             day_nano, bought, sold = self._compare_day(member, day, totals, supplies)
             saved_nano += day_nano
+            retail_mean += MeanPrice.weigh(totals.bought_wh, bought.retail)
+            feed_in_mean += MeanPrice.weigh(totals.sold_wh, sold.feed_in)
             if totals.bought_wh:
                 cost_nano += self._add_vat_nano(member, day, totals, supplies)
                 cost_nano += totals.bought_wh * bought.network_fee
@@ -158,6 +161,8 @@ class MoneyView:
             bought_wh=sum(totals.bought_wh for totals in days.values()),
             cost_nano=round(cost_nano),
             has_mean_prices=has_mean_prices,
+            retail_mean=retail_mean,
+            feed_in_mean=feed_in_mean,
         )
 
     def estimate_savings(

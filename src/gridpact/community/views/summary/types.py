@@ -12,6 +12,23 @@ from gridpact.core.text.translation import Message, join_messages
 if TYPE_CHECKING:
     from collections.abc import Collection
     from datetime import date
+    from fractions import Fraction
+
+
+@dataclass(frozen=True, slots=True)
+class MeanPrice:
+    """Prices weighted by their energy."""
+
+    energy_wh: Fraction | int = 0
+    amount_nano: Fraction | int = 0
+
+    @classmethod
+    def weigh(cls, energy_wh: Fraction | int, price_micro_per_kwh: int) -> MeanPrice:
+        """Return the part of a mean that some energy at one price makes up."""
+        return cls(energy_wh, energy_wh * price_micro_per_kwh)
+
+    def __add__(self, other: MeanPrice) -> MeanPrice:
+        return MeanPrice(self.energy_wh + other.energy_wh, self.amount_nano + other.amount_nano)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +54,9 @@ class Saving:
     """The network fee on the invoiced energy, with corrections of earlier periods."""
     has_mean_prices: bool = False
     """Whether some comparison prices are daily means of prices by time of day."""
+    retail_mean: MeanPrice = MeanPrice()
+    """The retail prices of `bought_wh`."""
+    feed_in_mean: MeanPrice = MeanPrice()
 
     @property
     def price_micro_per_kwh(self) -> int | None:
@@ -65,6 +85,8 @@ class Saving:
             self.cost_nano + other.cost_nano,
             self.network_fee_cents + other.network_fee_cents,
             self.has_mean_prices or other.has_mean_prices,
+            self.retail_mean + other.retail_mean,
+            self.feed_in_mean + other.feed_in_mean,
         )
 
     def describe(self, unit: str) -> list[Message]:
@@ -74,7 +96,7 @@ class Saving:
             first, last = min(self.periods)[0], max(self.periods)[1]
             notes.append(Message("Invoiced for {first} to {last}.", first=first, last=last))
         if prices := self.retail_micro_per_kwh:
-            price = _name_prices(prices, unit)
+            price = _name_mean(prices, self.retail_mean, unit)
             notes.append(
                 Message("Compared with {price} from a supplier, with all charges.", price=price)
             )
@@ -87,10 +109,10 @@ class Saving:
                 )
             )
         if prices := self.feed_in_micro_per_kwh:
-            price = _name_prices(prices, unit)
+            price = _name_mean(prices, self.feed_in_mean, unit)
             notes.append(Message("Compared with {price} for feed-in, without VAT.", price=price))
         if self.has_mean_prices:
-            notes.append(Message("Prices by time of day are averaged over each day's energy."))
+            notes.append(Message("Prices by time of day count for the energy of their hours."))
         return notes
 
 
@@ -135,6 +157,14 @@ class Accrual:
     def cents(self) -> int:
         """The balance; positive if the member pays."""
         return self.bought_cents - self.sold_cents + self.other_cents
+
+
+def _name_mean(prices: Collection[int], mean: MeanPrice, unit: str) -> Message:
+    """Name the only price, or else the mean in hundredths of a cent, as an invoice does."""
+    if len(prices) == 1 or mean.energy_wh <= 0:
+        return _name_prices(prices, unit)
+    price = (mean.amount_nano + 50 * mean.energy_wh) // (100 * mean.energy_wh) * 100
+    return Message("a mean of {price}", price=_name_prices([price], unit))
 
 
 def _name_prices(prices: Collection[int], unit: str) -> Message:
