@@ -85,7 +85,7 @@ def _describe_oversight(office: Office) -> Iterator[str]:
     yield from (f"! {text}" for text in (*waiting, *check_billed_days(office)))
     if count := len(list_due_notices(office.view, MARKET, office.now_s())):
         command = shlex.join(["gridpact", "validator", "approval", "list", str(office.folder)])
-        yield f"{counted(count, 'notice')} for a partner to acknowledge; see `{command}`"
+        yield f"{counted(count, 'change notice')} for a partner to acknowledge; see `{command}`"
 
 
 def _describe_requests(office: Office, people: Sequence[Person]) -> Iterator[str]:

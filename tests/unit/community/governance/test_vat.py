@@ -58,7 +58,7 @@ def test_the_first_status_needs_no_vote_and_no_approval(tmp_path):
     assert list_levels(folder) == {"vat_declared": "note"}
     run("community", "close", folder, PERIOD)
     assert get_vat(Office.open(folder).view).rates == [VatRate("", "standard", 200)]
-    assert "1 notice" in run("community", "status", folder)
+    assert "1 change notice" in run("community", "status", folder)
 
 
 def test_nothing_is_billed_at_another_status_before_the_vote(tmp_path):

@@ -68,7 +68,7 @@ def acknowledge(folder: Path, key: SigningKey, name: str, *, as_json: bool) -> N
         print_json({"requests": [], "acknowledged": shown, "notices": still_open})
     else:
         rest = f"; a second partner must acknowledge {len(remaining)} too" if remaining else ""
-        typer.echo(f"acknowledged {counted(len(notices), 'notice')}{rest}")
+        typer.echo(f"acknowledged {counted(len(notices), 'change notice')}{rest}")
 
 
 def _confirm(lines: Iterator[str], question: str, *, as_json: bool) -> None:

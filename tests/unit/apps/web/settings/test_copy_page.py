@@ -96,7 +96,7 @@ def test_a_target_is_chosen_copied_to_and_removed(own, office, tmp_path):
     assert "backups" in list_done(office)
     press(office, "Copy now")
     assert read_state(office) == ["current"]
-    assert "2 generations" in office.get(PATH).text
+    assert "2 versions" in office.get(PATH).text
     assert list_codes(press(office, "Remove the copy destination")) == {"earlier_records_remain"}
     assert (read_choice(own), list_titles(office)) == (None, [NO_COPY])
     assert office.post(f"{PATH}/copy").status_code == 422
