@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from gridpact.core.text.translation import Message
 from gridpact.core.units import floor_divide
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from datetime import date
 
-    from gridpact.community.billing.drafts import ComparedEnergy, Kind
+    from gridpact.community.billing.compared_energy import ComparedEnergy
     from gridpact.core.text.translation import Translator
 
 VAT_IN_COMPARISON = {
@@ -24,7 +24,7 @@ _MEAN_STEP_MICRO = 100
 
 
 def note_comparison(
-    kind: Kind,
+    kind: Literal["invoice", "self_billed"],
     compared: Sequence[ComparedEnergy],
     first_day: date,
     translator: Translator,
@@ -65,7 +65,7 @@ def note_comparison(
     return " ".join(map(translator.render, [note, VAT_IN_COMPARISON[kind]] if has_vat else [note]))
 
 
-def _round_prices(kind: Kind, parts: Sequence[ComparedEnergy], step_micro: int) -> tuple[int, int]:
+def _round_prices(kind: str, parts: Sequence[ComparedEnergy], step_micro: int) -> tuple[int, int]:
     """Return the price and the network fee within it, weighted by energy and rounded to a step."""
     price_sum = fee_sum = total_wh = 0
     for part in parts:

@@ -6,7 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from gridpact.community.billing.bill_items import classify_line, get_day, get_energy_wh, get_purpose
-from gridpact.community.billing.drafts import ComparedEnergy
+from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.settings import get_status_on
 from gridpact.community.tariffs.own_vat import restore_vat
 from gridpact.core.model import LineKind

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 import numpy as np
 from msgspec import UNSET, UnsetType
 
+from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.comparison_note import note_comparison
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
 from gridpact.community.invoicing.types import Adjustment, ComparedPart, Item
@@ -111,18 +112,6 @@ class Row(NamedTuple):
             return amount_nano
         (cents,) = round_to_cents([abs(amount_nano)])
         return (cents if amount_nano > 0 else -cents) * NANO_PER_CENT
-
-
-class ComparedEnergy(NamedTuple):
-    """Billed energy of a day, with the comparison prices and the VAT of that day."""
-
-    day: date
-    energy_wh: int
-    prices: Comparison
-    vat: Vat = NO_VAT
-    net_nano: int = 0
-    source: Literal["own", "common"] | None = None
-    """Set if the prices are those that the ledger's lines name, and not those of the whole day."""
 
 
 def fee_rows(

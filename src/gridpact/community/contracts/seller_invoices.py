@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.billing.bill_items import get_day, get_energy_wh, get_purpose
+from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.daily_energy import read_days
 from gridpact.community.billing.documents import (
     check_draft,
@@ -18,7 +19,7 @@ from gridpact.community.billing.documents import (
     party_of,
     sum_days,
 )
-from gridpact.community.billing.drafts import ComparedEnergy, Row
+from gridpact.community.billing.drafts import Row
 from gridpact.community.billing.issue_log import Numbering, name_bill
 from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.billing.provenance import (

@@ -26,8 +26,9 @@ from gridpact import Community
 from gridpact.community.actions.billing.issuance.issue import total_nano
 from gridpact.community.actions.billing.issuance.lost_documents import Sources
 from gridpact.community.billing.carbon_note import note_carbon
+from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.comparison_note import note_comparison
-from gridpact.community.billing.drafts import ComparedEnergy, note_estimates
+from gridpact.community.billing.drafts import note_estimates
 from gridpact.community.invoicing.pdf import write_pdf
 from gridpact.community.invoicing.received_pdf import read_pdf
 from gridpact.community.invoicing.types import Day

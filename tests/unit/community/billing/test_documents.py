@@ -13,9 +13,10 @@ from tests.support.document_cases import COMMUNITY, MANDATE, MEMBER
 from tests.support.document_rules import broken_rules
 
 from gridpact.community.actions.billing.issuance.member_documents import documents_of
+from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.daily_energy import read_days
 from gridpact.community.billing.documents import make_writer
-from gridpact.community.billing.drafts import ComparedEnergy, Row, Writer
+from gridpact.community.billing.drafts import Row, Writer
 from gridpact.community.billing.shared_rows import sum_shared_rows
 from gridpact.community.invoicing import Document
 from gridpact.community.invoicing.factur_x import write_xml

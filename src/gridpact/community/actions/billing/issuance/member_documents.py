@@ -10,10 +10,11 @@ from functools import cache, partial
 from msgspec import UNSET
 
 from gridpact.community.billing.bill_items import get_purpose
+from gridpact.community.billing.compared_energy import ComparedEnergy
 from gridpact.community.billing.comparisons import list_compared_energy
 from gridpact.community.billing.daily_energy import read_days
 from gridpact.community.billing.documents import KINDS, check_draft, make_writer, party_of
-from gridpact.community.billing.drafts import ComparedEnergy, Kind
+from gridpact.community.billing.drafts import Kind
 from gridpact.community.billing.market_rows import sum_market_rows
 from gridpact.community.billing.office_rows import OfficeRows
 from gridpact.community.billing.series import Series
