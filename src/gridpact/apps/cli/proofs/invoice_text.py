@@ -91,6 +91,7 @@ def print_verified_invoice(
     genesis = genesis_from_bytes(proved.genesis) if proved.genesis else None
     needs_recipient = False
     claim = None
+    confirmed: tuple[str, ...] = ()
     if validators:
         if (validators / LEDGER).is_dir():
             claim = build_document_claim(data, entry.statement.key, files.get(STORED_FORM))
@@ -98,6 +99,7 @@ def print_verified_invoice(
         last_day = data.parse_last_day()
         confirmation = confirm_block(validators, record, proved.state, last_day, commit, claim)
         needs_recipient = confirmation.needs_recipient
+        confirmed = confirmation.confirmed
         facts["trusted"], genesis = confirmation.evidence, genesis or confirmation.genesis
         heading, trust = _describe_trust(confirmation, validators, record.height)
         if recipient.status == "unproved":
@@ -113,9 +115,7 @@ def print_verified_invoice(
     is_partial |= validators is not None and not comparison.is_complete
     if claim and not is_partial:
         is_proved = recipient.status == "confirmed" and bool(parse_seller(entry.statement.key))
-        values = describe_values(
-            data, claim, confirmation.confirmed, comparison, is_seller_proved=is_proved
-        )
+        values = describe_values(data, claim, confirmed, comparison, is_seller_proved=is_proved)
         facts |= {"confirmed": values.confirmed, "unconfirmed": values.unconfirmed}
         trust += values.texts
     if claim:
