@@ -159,12 +159,16 @@ TEXTS = {
     ),
     "no-proof.title": Message("There is no proof in this PDF"),
     "no-proof.text": Message(
-        "Take the file that you received. Printing, scanning or saving a PDF anew loses its proof."
+        "Nothing in it is confirmed. Printing or scanning a PDF loses its proof. If this is the "
+        "invoice as you received it, do not pay it yet, and ask the office for the original."
     ),
     "no-document.title": Message("This document is not here"),
     "no-document.text": Message("Choose the file yourself, above."),
     "resaved.title": Message("This PDF was saved anew"),
-    "resaved.text": Message("Take the file as you received it, such as from the e-mail."),
+    "resaved.text": Message(
+        "Nothing in it is confirmed. Take the file as you received it, such as from the e-mail. "
+        "If this is that file, do not pay it yet, and ask the office for the original."
+    ),
     "other-kind.title": Message("This proves something else"),
     "other-kind.text": Message(
         "This page checks invoices, credit notes and bills. The program gridpact checks "
@@ -263,7 +267,9 @@ TEXTS = {
     "account_qr": Message("The same account on a QR-bill"),
     "account_seller": Message("Account of the seller"),
     "reference": Message("Payment reference"),
-    "unless_debited": Message("Do not transfer it if it is debited, or if you have already paid."),
+    "unless_debited": Message(
+        "Do not transfer it if you pay by direct debit or have already paid."
+    ),
     "compare_bought": Message(
         "You received {energy} from members, according to the office. Compare this with your grid "
         "operator's portal.",
@@ -342,7 +348,10 @@ TEXTS = {
         "The data in the file disagree on its number, its account or the amount due."
     ),
     "never-issued.title": Message("This document was not issued with this total"),
-    "never-issued.text": Message("The partner's records have another total for this period."),
+    "never-issued.text": Message(
+        "The partner's records have another total for this period. Ask the office for the "
+        "document that it issued."
+    ),
     "cancelled.title": Message("This document has been cancelled"),
     "cancelled.text": Message(
         "It no longer holds, so expect no payout from it either. Ask the office for the "
@@ -356,8 +365,8 @@ TEXTS = {
     ),
     "other-content.title": Message("This is not the document that was issued"),
     "other-content.text": Message(
-        "The records have one with the same total, but with another number, amount due or other "
-        "details. Ask the office for the original. If you get none, tell the partner."
+        "This period was billed with a different document, which has the same total. You may "
+        "already have that one; otherwise ask the office for it. If you get none, tell the partner."
     ),
     "no-attachment.title": Message("A part of this document's proof is missing"),
     "no-attachment.text": Message(
