@@ -69,6 +69,8 @@ class PeriodView(NamedTuple):
     footprint: Footprint | None
     grid_sources: GridSources
     """The source of the grid's intensity in the traced carbon."""
+    grid_mg_per_kwh: int | None
+    """The office's factor for carbon that is not traced; None if the market's applies."""
     saving: PeriodSaving | None
     """None if the saving is known only on the office's server."""
     price_micro_per_kwh: int | None
@@ -194,7 +196,9 @@ class EnergyReader:
         snapshot = folder.community.read()
         return sum_office_saving(snapshot, self._member, period.first, period.last, days)
 
-    def _read_carbon(self, days: dict[date, Totals]) -> tuple[Footprint | None, GridSources]:
+    def _read_carbon(
+        self, days: dict[date, Totals]
+    ) -> tuple[Footprint | None, GridSources, int | None]:
         community = self._context.folder.community
         factor = community.read().office.settings.grid_co2_mg_per_kwh if community else None
         energies = [(day, own.bought_wh, own.grid_import_wh) for day, own in days.items()]
@@ -202,7 +206,7 @@ class EnergyReader:
             footprint = compute_footprint(view, self._member, energies, factor)
             traced = footprint.traced_days if footprint else []
             market = view.genesis.markets[0].market
-            return footprint, read_grid_sources(view, market, self._member, traced)
+            return footprint, read_grid_sources(view, market, self._member, traced), factor
 
     def _read_ledger(self) -> AbstractContextManager[LedgerView]:
         folder = self._context.folder

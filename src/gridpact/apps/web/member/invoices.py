@@ -52,6 +52,7 @@ from gridpact.community.views.governance.anchoring import (
 from gridpact.community.views.members.meters import list_meters
 from gridpact.community.views.snapshot import Snapshot
 from gridpact.community.views.summary.documents import explain_saving, round_cents
+from gridpact.community.views.trading.standing import has_standings, list_periods
 from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, join_messages
 from gridpact.ledger.kernel.proofs import ProofError
@@ -147,6 +148,8 @@ def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
         plot=chart and draw_document(context.translator, document, ", ".join(chart["legend"])),
         saving=saving,
         saving_rows=explain_saving(document, saving) if saving else [],
+        stated_cents=_get_stated_saving(document),
+        standing_path=_locate_penalties(context, document),
         period_saving=snapshot.money.sum_saving(
             context.member, document.first_day, document.last_day
         ),
@@ -194,6 +197,24 @@ def list_rows(context: RequestContext) -> list[InvoiceRow]:
         for document in bill.documents
     ]
     return sorted(rows, key=lambda row: row.document.last_day)[::-1]
+
+
+def _get_stated_saving(document: Document) -> int | None:
+    """Return the cents that a document's PDF states as the saving after fees, if it has one."""
+    if document.network_fee_micro_per_kwh is UNSET or document.elsewhere_cents is None:
+        return None
+    return document.saved_cents
+
+
+def _locate_penalties(context: RequestContext, document: Document) -> str:
+    """Return the page that explains a statement of penalties, while the ledger has its days."""
+    office = context.community.read().office
+    if document.purpose != "penalties" or not has_standings(office):
+        return ""
+    name = office.settings.calendar.name_period(document.first_day)
+    with context.folder.read_ledger() as view:
+        is_stored = any(period.name == name for period in list_periods(office, view))
+    return f"/me/trading?period={name}#standing" if is_stored else ""
 
 
 def _is_related(document: Document, other: Document) -> bool:

@@ -9,9 +9,13 @@ from gridpact.apps.web.framework.actions import perform
 from gridpact.apps.web.framework.forms import Form, get_form
 from gridpact.apps.web.framework.rendering import redirect, render
 from gridpact.apps.web.framework.request_context import RequestContext, WebRequest, get_context
-from gridpact.community.actions.members.supplier_prices import SetSupplierPrices, find_first_day
+from gridpact.community.actions.members.supplier_prices import (
+    SetSupplierPrices,
+    find_first_day,
+    parse_windows,
+)
 from gridpact.community.database.supplier_prices import SupplierPrices, read_supplier_history
-from gridpact.community.tariffs.own_windows import format_own_windows, parse_own_windows
+from gridpact.community.tariffs.own_windows import format_own_windows
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.community.trading.own_prices import find_binding_day, format_supplier_prices
 from gridpact.community.views.contracts.savings import add_vat
@@ -71,7 +75,11 @@ def save_supplier_form(request: WebRequest, person: Person, form: Form) -> Messa
         action = SetSupplierPrices.from_texts(person.id, retail, feed_in, first_day)
         return perform(request, action).summary
     except InputError as error:
-        form.add_problems(error, {name: name for name in _FIELDS})
+        fields = {name: name for name in _FIELDS}
+        for name in _FIELDS:
+            windows = f"{name}_windows"
+            fields[windows] = windows if form.values.get(windows, "").strip() else name
+        form.add_problems(error, fields)
     if form.problems and get_context(request).member:  # They may name files on the server.
         form.problems = [Message("This cannot be saved now. Try again later.")]
     return None
@@ -81,13 +89,12 @@ def _read_price_text(form: Form, name: str) -> str:
     """Return a price with its windows, in the notation of the action."""
     if ":" not in form.values.get(name, ""):  # Windows may also follow in the price's own field.
         form.read_decimal(name, 4)
-    windows = form.read_text(f"{name}_windows", max_length=1000)
+    field = f"{name}_windows"
+    windows = form.read_text(field, max_length=1000)
     try:
-        parse_own_windows(windows, name)
-    except ValueError as error:
-        text = Message("Write each span of hours once, in quarter hours and with its price.")
-        advice = error.args[0]
-        form.reject(f"{name}_windows", advice if isinstance(advice, Message) else text)
+        parse_windows(windows, name)
+    except InputError as error:
+        form.add_problems(error, {field: field})
     return "; ".join(filter(None, (form.read_text(name), windows)))
 
 

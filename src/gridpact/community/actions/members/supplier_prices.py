@@ -83,8 +83,8 @@ class SetSupplierPrices(Action[tuple[Person, SupplierPrices], date | None]):
         prices = SupplierPrices(
             self.retail_micro_per_kwh,
             self.feed_in_micro_per_kwh,
-            _parse_windows(self.retail_windows, "retail"),
-            _parse_windows(self.feed_in_windows, "feed_in"),
+            parse_windows(self.retail_windows, "retail"),
+            parse_windows(self.feed_in_windows, "feed_in"),
         )
         _require_plausible(office, prices, today)
         _require_usable_windows(office, person, prices)
@@ -197,31 +197,36 @@ def _split_text(text: str, key: str) -> tuple[int | None, str]:
         raise InputError([Problem(key, message)]) from None
 
 
-def _parse_windows(text: str, key: str) -> tuple[Window, ...]:
+def parse_windows(text: str, key: str) -> tuple[Window, ...]:
+    """Return the windows of the price `retail` or `feed_in`, or raise InputError."""
+    where = f"{key}_windows"
     try:
         return parse_own_windows(text, key)
     except ValueError as error:
         if isinstance(advice := error.args[0], Message):  # Its other texts are on a market's terms.
-            raise InputError([Problem(key, advice)]) from None
+            raise InputError([Problem(where, advice)]) from None
         message = Message(
-            "{value} cannot be read. Give each span of hours once with its price, as in "
-            "“{example}”.",
+            "{value} cannot be read. Give each span of hours once, in quarter hours and with its "
+            "price, as in “{example}”.",
             value=shown(text.strip()),
             example="22:00-06:00 19; 17:00-21:00 mon-fri oct-mar 42",
         )
-        raise InputError([Problem(key, message)]) from None
+        raise InputError([Problem(where, message)]) from None
 
 
 def _require_plausible(office: Office, prices: SupplierPrices, today: date) -> None:
     highest = micro_per_kwh(office.settings.general_profile.max_price)
     network_fee = office.settings.get_comparison(today).network_fee
     lowest = {"retail": network_fee + MICRO_PER_CENT, "feed_in": 0}
-    entered = [("retail", prices.retail_micro_per_kwh), ("feed_in", prices.feed_in_micro_per_kwh)]
+    entered = [
+        ("retail", "retail", prices.retail_micro_per_kwh),
+        ("feed_in", "feed_in", prices.feed_in_micro_per_kwh),
+    ]
     for window in (*prices.retail_windows, *prices.feed_in_windows):
-        entered += get_window_prices(window).items()
+        entered += ((f"{key}_windows", key, p) for key, p in get_window_prices(window).items())
     problems = [
         Problem(
-            key,
+            where,
             Message(
                 "{price} {unit} is not plausible. Enter a price from {lowest} to {highest}.",
                 price=Decimal(cents_text(price)),
@@ -230,7 +235,7 @@ def _require_plausible(office: Office, prices: SupplierPrices, today: date) -> N
                 highest=Decimal(cents_text(highest)),
             ),
         )
-        for key, price in entered
+        for where, key, price in entered
         if price is not None and not lowest[key] <= price <= highest
     ]
     if problems:
@@ -247,7 +252,9 @@ def _require_usable_windows(office: Office, person: Person, prices: SupplierPric
             count=count,
             most=WINDOWS_MAX,
         )
-        raise InputError([Problem("retail", text)])
+        raise InputError(
+            [Problem("retail_windows" if prices.retail_windows else "feed_in_windows", text)]
+        )
     if day := find_next_day(office.view):
         terms = office.terms.on(day.isoformat())
         for key, part in (
@@ -258,4 +265,4 @@ def _require_usable_windows(office: Office, person: Person, prices: SupplierPric
                 record = build_record(office.settings, terms, person, part, day)
                 check_fit(record.time_of_day, office.market.slot_length_s)
             except ValueError as error:
-                raise InputError([Problem(key, error.args[0])]) from None
+                raise InputError([Problem(f"{key}_windows", error.args[0])]) from None

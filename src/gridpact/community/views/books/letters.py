@@ -22,8 +22,14 @@ if TYPE_CHECKING:
     from gridpact.community.views.summary.types import MoneySummary
 
 
-def describe_money(summary: MoneySummary, currency: str) -> list[Table | Message]:
-    """Return a member's money summary, followed by the prices that its saving assumes."""
+def describe_money(
+    summary: MoneySummary, currency: str, year: int | None = None
+) -> list[Table | Message]:
+    """Return a member's money summary, followed by the prices that its saving assumes.
+
+    Args:
+        year: the year of the statement that ends with the summary, if there is one.
+    """
     saving, paid_cents = summary.saving, summary.paid_cents
     net = Message("You paid, less what you received")
     if paid_cents < 0:
@@ -35,6 +41,14 @@ def describe_money(summary: MoneySummary, currency: str) -> list[Table | Message
     ]
     header = (labels.DESCRIPTION, labels.AMOUNT)
     payments = Table(Message("Owed and paid"), header, rows)
+    if not saving.periods and year:  # The statement may list an invoice for the year before.
+        text = Message(
+            "This statement shows no saving, because you have no invoice or credit note for a "
+            "period within {year}. A saving counts in the year of the invoiced period, whatever "
+            "the invoice's date is.",
+            year=str(year),
+        )
+        return [payments, text]
     if not saving.periods:
         return [
             payments,
@@ -60,9 +74,8 @@ def describe_money(summary: MoneySummary, currency: str) -> list[Table | Message
 def _describe_year(
     records: Records, money: MoneyView, member: str, year: int
 ) -> list[Table | Message]:
-    return describe_money(
-        money.summarize(member, date(year, 1, 1), date(year, 12, 31)), records.settings.currency
-    )
+    summary = money.summarize(member, date(year, 1, 1), date(year, 12, 31))
+    return describe_money(summary, records.settings.currency, year)
 
 
 def compose_account_statement(

@@ -96,7 +96,7 @@ class Saving:
             first, last = min(self.periods)[0], max(self.periods)[1]
             notes.append(Message("Invoiced for {first} to {last}.", first=first, last=last))
         if prices := self.retail_micro_per_kwh:
-            price = _name_mean(prices, self.retail_mean, unit)
+            price = _name_mean(prices, self.retail_mean, unit, is_mean=self.has_mean_prices)
             notes.append(
                 Message("Compared with {price} from a supplier, with all charges.", price=price)
             )
@@ -109,10 +109,10 @@ class Saving:
                 )
             )
         if prices := self.feed_in_micro_per_kwh:
-            price = _name_mean(prices, self.feed_in_mean, unit)
+            price = _name_mean(prices, self.feed_in_mean, unit, is_mean=self.has_mean_prices)
             notes.append(Message("Compared with {price} for feed-in, without VAT.", price=price))
         if self.has_mean_prices:
-            notes.append(Message("Prices by time of day count for the energy of their hours."))
+            notes.append(Message("Each kWh is compared with the price for its time of day."))
         return notes
 
 
@@ -159,9 +159,9 @@ class Accrual:
         return self.bought_cents - self.sold_cents + self.other_cents
 
 
-def _name_mean(prices: Collection[int], mean: MeanPrice, unit: str) -> Message:
+def _name_mean(prices: Collection[int], mean: MeanPrice, unit: str, *, is_mean: bool) -> Message:
     """Name the only price, or else the mean in hundredths of a cent, as an invoice does."""
-    if len(prices) == 1 or mean.energy_wh <= 0:
+    if (len(prices) == 1 and not is_mean) or mean.energy_wh <= 0:
         return _name_prices(prices, unit)
     price = (mean.amount_nano + 50 * mean.energy_wh) // (100 * mean.energy_wh) * 100
     return Message("a mean of {price}", price=_name_prices([price], unit))

@@ -241,6 +241,21 @@ def test_prices_say_what_they_leave_out(ada):
         assert "with all charges. Of that, 5 ct/kWh for the grid are deducted" in page
 
 
+def test_the_page_names_the_saving_of_the_pdf_once_its_own_differs(office):
+    def read_notes():
+        page = lxml.html.fromstring(client.get("/me/invoices/2026-0001").text)
+        return page.xpath("//*[@id='stated']/text()")
+
+    with browse(office.folder) as client:
+        assert not read_notes()
+        client.post("/me/supplier", data={"retail": "40"})
+        (note,) = read_notes()
+        assert "€36.00" in note  # 240 kWh at 32 instead of 17 cents
+        assert "3 December 2026" in " ".join(note.split())
+        client.post("/me/supplier", data={"retail": "32"})
+        assert not read_notes()
+
+
 def test_a_swiss_invoice_offers_the_qr_iban_with_its_reference(tmp_path):
     office = swiss.found(tmp_path, qr_iban=f'"{swiss.QR_IBAN}"')
     swiss.close_november(office)

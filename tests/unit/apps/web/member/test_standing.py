@@ -131,8 +131,13 @@ def test_the_saving_counts_and_names_the_penalties_before_and_after_invoicing(de
     with browse(folder, "m2") as client:
         for path in (month, month.replace("month", "year"), "/me/invoices"):
             check(client, path, saved_cents)
-        text = words_of(client.get(f"/me/invoices/{statement.number}"))
+        text = words_of(page := client.get(f"/me/invoices/{statement.number}"))
         assert f"Damages and fines {format_cents(penalty_cents)}" in text
+        assert format_cents(-penalty_cents) not in text
+        (link,) = lxml.html.fromstring(page.text).xpath("//*[@id='reasons']/a/@href")
+        assert "period=2026-11" in link
+        reasons = lxml.html.fromstring(client.get(link).text)
+        assert reasons.xpath("//details[@id='standing'][@open]//section[@id='penalties']")
     with clicking(folder) as client:
         check(client, office_page, saved_cents)
 

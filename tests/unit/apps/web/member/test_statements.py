@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from datetime import date
 
+import lxml.html
 import pytest
 from tests.support.community_folder import KEY, TODAY, unlock
 from tests.unit.apps.web.member.member_client import browse, switch_member
@@ -40,6 +41,13 @@ def test_the_account_statement_has_a_running_balance_that_is_carried_over(client
     assert "On 5 January 2027, you owed the community €8.80." in words_of(
         client.get("/me/statements")
     )
+
+
+def test_a_statement_without_a_saving_names_its_year(client):
+    page = lxml.html.fromstring(client.get("/me/statements").text)
+    assert "2026" in page.get_element_by_id("last-year").text_content()
+    (note,) = page.xpath("//section[@class='card']/p[last()]/text()")
+    assert "2027" in note
 
 
 def test_a_producer_also_gets_its_annual_statement(client):

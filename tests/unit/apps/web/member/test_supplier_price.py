@@ -105,7 +105,15 @@ def test_a_price_with_a_later_first_day_is_not_reported_as_unsigned(own):
 
 @pytest.mark.parametrize(
     ("field", "text"),
-    [("retail", "0.28"), ("retail", "1e1"), ("retail_windows", "22-6 19"), ("first_day", "soon")],
+    [
+        ("retail", "0.28"),
+        ("retail", "1e1"),
+        ("retail", "28; 22:00-06:00 0.19"),
+        ("retail_windows", "22-6 19"),
+        ("retail_windows", "22:00-06:00 0.19"),
+        ("feed_in_windows", "10:00-16:00 4000"),
+        ("first_day", "soon"),
+    ],
 )
 def test_invalid_input_is_kept_and_changes_nothing(founded, field, text):
     with browse(founded) as client:
