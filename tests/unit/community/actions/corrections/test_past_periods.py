@@ -450,10 +450,10 @@ def test_a_wrong_row_in_a_draft_stops_the_close(books, monkeypatch, tamper):
     books.apply(AddManualRow("Ada", 100, "Cable"))
     write = closing.documents_of
 
-    def write_wrongly(*arguments):
+    def write_wrongly(*arguments, **options):
         return [
             replace(item, lines=tamper(item.lines)) if item.member.name == "Ada" else item
-            for item in write(*arguments)
+            for item in write(*arguments, **options)
         ]
 
     monkeypatch.setattr(closing, "documents_of", write_wrongly)
