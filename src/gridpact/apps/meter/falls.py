@@ -1,13 +1,20 @@
 """Tell energy from a step back up, after a register has fallen and counted on.
 
-A device may count on from a value that it saved earlier, and only later show the meter's true value
-again. The energy of that step was counted before the fall. Most devices never step back, however,
-so a rise that the home may have drawn unnoticed is counted, although not as measured.
+A device may count on from zero or from a value that it saved earlier, and only later show the
+meter's true value again. The energy of that step was counted before the fall. Most devices never
+step back, however, so a rise that the home may have drawn unnoticed is counted, although not as
+measured.
 """
 
 from __future__ import annotations
 
-from gridpact.apps.meter.plausibility import MAX_PERIOD_MS, MINUTE_MS, find_tolerance, is_load
+from gridpact.apps.meter.plausibility import (
+    MAX_PERIOD_MS,
+    MINUTE_MS,
+    find_max_lag,
+    find_tolerance,
+    is_load,
+)
 from gridpact.apps.meter.registers import W_MS_PER_MILLIWH, Limits, RegisterState, Sample
 
 _APPLIANCE_W = 3700
@@ -16,13 +23,27 @@ _MAX_UNSEEN_MS = 30 * MINUTE_MS
 """In a longer time without news, any load may have started and ended."""
 
 
+def add_reset_to_falls(state: RegisterState, rise: Sample, limits: Limits) -> RegisterState:
+    """Treat a recent reset as a fall, if a rise ends at the true value or at a saved one.
+
+    A rise that ends far below both is energy: a new meter's catch-up must not be set against the
+    old meter's thousands of kWh.
+    """
+    reset_milliwh = state.lag_milliwh - state.fallen_milliwh
+    increase = rise.milliwh - state.last.milliwh
+    if reset_milliwh <= limits.noise_milliwh or reset_milliwh - increase > find_max_lag(limits):
+        return state
+    at_ms = max(state.replaced_ms, state.fall.at_ms if state.fall else 0)
+    return state._replace(fall=Sample(at_ms, state.lag_milliwh), reset_milliwh=0)
+
+
 def may_step_back(state: RegisterState, rise: Sample, after: Sample, limits: Limits) -> bool:
     """Return whether a rise follows a recent fall, and may be more than the load around it.
 
     Args:
         after: the next reading, or `rise` itself until that has arrived.
     """
-    if state.recent_fall is None:
+    if add_reset_to_falls(state, rise, limits).recent_fall is None:
         return False
     interval_ms = rise.at_ms - state.last.at_ms
     load_w = max(_find_loads_w(state, rise, after, limits)) if interval_ms <= MAX_PERIOD_MS else 0

@@ -31,7 +31,7 @@ def is_saved_value(state: RegisterState, sample: Sample, limits: Limits) -> bool
     """Return whether a register has fallen only as far as after a restart from a saved value."""
     # A young register that loses most of its value has started from zero instead.
     fall_milliwh = state.last.milliwh - sample.milliwh
-    return limits.noise_milliwh < fall_milliwh <= min(_find_max_lag(limits), sample.milliwh)
+    return limits.noise_milliwh < fall_milliwh <= min(find_max_lag(limits), sample.milliwh)
 
 
 def can_continue(state: RegisterState, sample: Sample, limits: Limits) -> bool:
@@ -43,7 +43,7 @@ def can_continue(state: RegisterState, sample: Sample, limits: Limits) -> bool:
     is_reachable = is_plausible(Sample(since_ms, state.last.milliwh), sample, limits)
     if state.recent_fall:  # A step back up also includes the energy of the restart's outage.
         increase = sample.milliwh - state.last.milliwh
-        is_reachable |= 0 <= increase <= state.fallen_milliwh + _find_max_lag(limits)
+        is_reachable |= 0 <= increase <= state.fallen_milliwh + find_max_lag(limits)
     return is_reachable and not _is_step_back(state, sample, limits)
 
 
@@ -90,7 +90,7 @@ def find_tolerance(state: RegisterState, sample: Sample, limits: Limits) -> int:
     return max(limits.noise_milliwh, min(step_milliwh, limits.max_step_milliwh))
 
 
-def _find_max_lag(limits: Limits) -> int:
+def find_max_lag(limits: Limits) -> int:
     """Return by how many mWh a saved value can lag behind the meter."""
     return limits.highest_w * _MAX_UNSAVED_MS // W_MS_PER_MILLIWH
 

@@ -66,6 +66,8 @@ class RegisterState(NamedTuple):
     """Time of the latest fall, and the sum of the falls that the register has not undone."""
     load_w: int = 0
     """Mean power between the register's two latest rises."""
+    reset_milliwh: int = 0
+    """How far the register has lagged behind its counted energy since it was last replaced."""
 
     @property
     def is_retired(self) -> bool:
@@ -81,6 +83,12 @@ class RegisterState(NamedTuple):
     def fallen_milliwh(self) -> int:
         """The sum by which the register may still step back up."""
         return self.recent_fall.milliwh if self.recent_fall else 0
+
+    @property
+    def lag_milliwh(self) -> int:
+        """How far recent falls and resets leave the register below the value that was counted."""
+        is_recent = self.last.at_ms - self.replaced_ms <= MS_PER_DAY
+        return self.fallen_milliwh + (self.reset_milliwh if is_recent else 0)
 
     @property
     def seen_ms(self) -> int:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from gridpact.apps.meter.falls import find_step_back, may_step_back
+from gridpact.apps.meter.falls import add_reset_to_falls, find_step_back, may_step_back
 from gridpact.apps.meter.plausibility import (
     HOUR_MS,
     MAX_PERIOD_MS,
@@ -186,7 +186,7 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
     """Process the next reading of one register."""
     suspect = state.suspect
     if state.former is not None and is_return(state, sample, limits):
-        return _resume_former(state.former, sample, limits)
+        return _resume_former(state.former, state.total_milliwh, sample, limits)
     if state.last.at_ms < meter.replaced_ms:
         return _replace_meter(state, sample, meter.replaced_ms, limits)
     if not can_continue(state, sample, limits):
@@ -282,6 +282,7 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
 
 def _offset_falls(state: RegisterState, rise: Sample, after: Sample, limits: Limits) -> Update:
     """Count a doubtful rise as estimated, less the part that undoes the register's falls."""
+    state = add_reset_to_falls(state, rise, limits)
     step_milliwh = find_step_back(state, rise, after, limits)
     fall = state.fall and Sample(state.fall.at_ms, state.fallen_milliwh - step_milliwh)
     stepped = state._replace(last=Sample(state.last.at_ms, state.last.milliwh + step_milliwh))
@@ -296,14 +297,21 @@ def _offset_falls(state: RegisterState, rise: Sample, after: Sample, limits: Lim
     skipped_milliwh = increase - (update.state.total_milliwh - state.total_milliwh)
     warning = f"after its recent fall, the register rose by {format_kwh(increase)} at once; "
     if skipped_milliwh:
-        warning += f"{format_kwh(skipped_milliwh)} of this are a step back up and are not counted"
+        warning += _describe_skipped(skipped_milliwh)
     else:
-        warning += "this may include a step back up, so it is counted only as an estimate"
+        warning += "this estimate may include a step back up, so energy may be counted twice"
     # The rise says nothing about the load or the last digit, and must not explain the next one.
     offset = update.state._replace(
         fall=fall, lost=True, load_w=state.load_w, resolution_milliwh=state.resolution_milliwh
     )
     return Update(offset, update.boundaries, warning)
+
+
+def _describe_skipped(milliwh: int) -> str:
+    return (
+        f"{format_kwh(milliwh)} may be a step back up and are not counted, "
+        "so energy is missing if they were a load"
+    )
 
 
 def _is_unproven(state: RegisterState) -> bool:
@@ -329,6 +337,8 @@ def _replace_meter(
     new = gap.state._replace(
         saved_milliwh=0,
         fall=None,
+        # The device may only have restarted, and may yet return to the value that was counted.
+        reset_milliwh=max(0, state.lag_milliwh + state.last.milliwh - first.milliwh),
         moved_ms=first.at_ms,
         replaced_ms=replaced_ms,
         former=state._replace(suspect=None, candidate=None, former=None),
@@ -339,10 +349,30 @@ def _replace_meter(
     return gap._replace(warning=warning if has_changed else "").then(update)
 
 
-def _resume_former(former: RegisterState, sample: Sample, limits: Limits) -> Update:
-    """Undo a replacement: the old register includes all that was counted in the meantime."""
+def _resume_former(
+    former: RegisterState, total_milliwh: int, sample: Sample, limits: Limits
+) -> Update:
+    """Undo a replacement: the old register includes the energy since then, and may undo falls."""
+    former = add_reset_to_falls(former, sample, limits)
+    counted_milliwh = total_milliwh - former.total_milliwh
+    increase = sample.milliwh - former.last.milliwh
+    skipped_milliwh = min(max(0, increase - counted_milliwh), former.fallen_milliwh)
+    lag_milliwh = former.fallen_milliwh - skipped_milliwh
+    # A smaller increase corrects a device that counted too much by itself. It may also be a saved
+    # value, so a later jump is in doubt, although its energy is no longer part of the total.
+    may_lag = max(lag_milliwh, counted_milliwh - increase) > limits.noise_milliwh
+    stepped = former._replace(
+        last=Sample(former.last.at_ms, former.last.milliwh + skipped_milliwh),
+        saved_milliwh=0,
+        fall=Sample(sample.at_ms, lag_milliwh) if may_lag else None,
+    )
+    update = redistribute(stepped, former.alive_ms, sample, limits)
     warning = (
         f"the register is back at {format_kwh(sample.milliwh)}, so the meter was not replaced; "
         "the slots since then are estimated"
     )
-    return redistribute(former, former.alive_ms, sample, limits)._replace(warning=warning)
+    if skipped_milliwh > limits.noise_milliwh:
+        warning += f"; {_describe_skipped(skipped_milliwh)}"
+    # Even if no slot has ended since the replacement, a guess is no measurement.
+    is_lost = update.state.lost or (skipped_milliwh > 0 and not update.boundaries)
+    return Update(update.state._replace(lost=is_lost), update.boundaries, warning)

@@ -287,6 +287,69 @@ def test_falls_that_are_undone_in_any_parts_leave_the_true_total(store, changes_
     assert not any("replaced" in text for _, text in store.remarks(0))
 
 
+def restart_at(lags_kwh, first_kwh):
+    """Return registers that lag by some kWh from certain times on, or restart from zero (None)."""
+
+    def read(at_s):
+        start_s = max((start_s for start_s in lags_kwh if start_s <= at_s), default=0)
+        lag_kwh = lags_kwh.get(start_s, 0)
+        if lag_kwh is None:
+            return {"day": (at_s - start_s) / 4000, "sun": 700}
+        return {"day": first_kwh + at_s / 4000 - lag_kwh, "sun": 700}
+
+    return read
+
+
+@pytest.mark.parametrize("silent_s", [0, 600])
+@pytest.mark.parametrize("first_kwh", [5, 40, 1000])
+@pytest.mark.parametrize(
+    "lags_kwh",
+    [
+        {1200: 2, 3000: None, 7000: 0},
+        {1200: 2, 3000: None, 4800: 2, 7000: 0},
+        {1200: 2, 3000: None, 4800: 1, 7000: 0},
+        {1200: None, 4800: 0.3, 7000: 0},
+        {1200: None, 4800: 0.7, 7000: 0},
+        {1200: None, 4800: 2, 7000: 0},
+        {1200: None, 3000: None, 7000: 0},
+        {1200: None, 3000: None, 4800: 0.7, 7000: 0},
+        {1200: None, 3000: 0.7, 4800: None, 7000: 0},
+        {1200: None, 4800: 0.7, 5400: 2, 7000: 0},
+    ],
+    ids=str,
+)
+def test_restarts_from_zero_and_their_returns_count_nothing_twice(
+    store, lags_kwh, first_kwh, silent_s
+):
+    read = restart_at(lags_kwh, first_kwh)
+    feed(store, 0, 7000 - silent_s, read)
+    feed(store, 7000, 9001, read)
+    # A return that is taken for another meter loses its outage, like each restart.
+    outages_wh = (silent_s + 40 * len(lags_kwh)) // 4
+    assert 10 * 225 - outages_wh <= sum_import_wh(store) <= 10 * 225
+    assert {slot[1] for slot in list_slots(store) if slot[3]} == {225}
+    assert {7, 9}.intersection(list_estimated(store)) == {7}
+
+
+def test_step_back_up_within_the_slot_of_a_reset_is_not_measured(store):
+    feed(store, 0, 4501, restart_at({1200: 2, 2800: None, 3200: 0}, 1000))
+    assert sum_import_wh(store) == 5 * 225
+    assert list_estimated(store) == [1, 3]
+
+
+def test_reset_while_the_register_rests_at_a_saved_value_counts_nothing_twice(store):
+    read = restart_at({1400: None, 4800: 0}, 1000)
+    feed(store, 0, 9001, lambda at_s: read(at_s) | ({"day": 998} if 1200 <= at_s < 1400 else {}))
+    assert sum_import_wh(store) == 10 * 225
+
+
+def test_load_in_a_silence_is_not_set_against_the_old_meter(store):
+    read = restart_at({1200: None}, 1000)
+    feed(store, 0, 2801, read)
+    feed(store, 3400, 9001, lambda at_s: read(at_s) | {"day": read(at_s)["day"] + 2})
+    assert 10 * 225 - 10 <= sum_import_wh(store) - 2000 <= 10 * 225
+
+
 def test_parts_of_a_step_in_consecutive_readings_are_no_load(store):
     feed(store, 0, 9001, lag_behind({1200: -0.7, 3000: 0.4, 3010: 0.3}), 10)
     assert sum_import_wh(store) == 10 * 225
