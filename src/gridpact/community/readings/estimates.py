@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -11,7 +12,12 @@ from gridpact.community.ledger_days import energy_of
 from gridpact.community.member_types import key_of
 from gridpact.community.members.contract_parties import list_contracts, restrict_to_contracts
 from gridpact.community.members.terms import ledger_point_id
-from gridpact.community.readings.register_sums import join_at_edges, read_sums, scale_to_sum
+from gridpact.community.readings.register_sums import (
+    join_at_edges,
+    list_days,
+    read_sums,
+    scale_to_sum,
+)
 from gridpact.energy.metering.substitutes import substitute_missing
 from gridpact.energy.tables.calendar import (
     day_bounds,
@@ -135,6 +141,53 @@ def with_estimates(
     return filled
 
 
+def rescale_estimates(
+    office: Office,
+    people: Sequence[Person],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
+    days: Sequence[date],
+    register_sums: Sequence[RegisterSum],
+) -> dict[tuple[str, date], MarkedEnergy]:
+    """Return `energies` with the earlier estimates within these sums made again, but no new ones.
+
+    Readings for a part of a gap change the energy that is left for the estimates of the rest.
+    """
+    spanned = {
+        (ledger_point_id(office, item.point), day)
+        for item in register_sums
+        for day in list_days(item, office.settings.zone)
+    }
+    spanned_days = {day for _, day in spanned}.intersection(days)
+    latest = {
+        (person.id, day): energy
+        for person in people
+        for day in spanned_days
+        if (energy := energies.get((person.id, day)) or energy_of(office, person.id, day))
+    }
+    outdated = [
+        (key, item)
+        for key, energy in latest.items()
+        for item in energy.points
+        if item.estimated and (item.point, key[1]) in spanned and not is_placeholder(item)
+    ]
+    filled = with_estimates(office, people, energies, days, register_sums) if outdated else {}
+    revised = {
+        (key, item.point): item for key in latest.keys() & filled for item in filled[key].points
+    }
+    changes = [(key, old, revised.get((key, old.point), old)) for key, old in outdated]
+    # Estimates that still add up stay as they are, since another shape would correct bills in vain.
+    differences: dict[str, IntArray] = defaultdict(lambda: np.zeros(2, dtype=np.int64))
+    for _, old, new in changes:
+        differences[old.point] += [sum(new.taken_wh), sum(new.given_wh)]
+        differences[old.point] -= [sum(old.taken_wh), sum(old.given_wh)]
+    result = dict(energies)
+    for key, old, new in changes:
+        if new != old and differences[old.point].any():
+            points = [new if item == old else item for item in result.get(key, latest[key]).points]
+            result[key] = MarkedEnergy(filled[key].version, points)
+    return result
+
+
 def is_placeholder(energy: PointEnergy) -> bool:
     """Return whether a day's readings are zeros that stand in for values that nobody knows."""
     count = len(energy.allocated_wh or energy.sold_wh)
@@ -220,6 +273,7 @@ def _estimate_point(
     for intervals in wanted.values():
         is_wanted[intervals] = True
     for item in join_at_edges(sums.known, span.is_edge):
+        _level_unfilled(wh, missing, unfilled, span.find_intervals(item))
         unfilled[_scale_estimates(wh, missing, is_wanted, item, span)] = False
     return {
         (point, day): MarkedPoint(
@@ -235,6 +289,18 @@ def _estimate_point(
         for day, intervals in wanted.items()
         if (point, day) in readings or not unfilled[intervals].any()
     }
+
+
+def _level_unfilled(
+    wh: IntArray, missing: NDArray[np.bool_], unfilled: NDArray[np.bool_], gap: slice
+) -> None:
+    """Give the intervals of a gap that have nothing to copy the mean of its copies, in place.
+
+    They hold zeros or earlier estimates, so scaling would put all energy on some of the days.
+    """
+    copies = wh[:, gap][:, missing[gap] & ~unfilled[gap]]
+    mean_wh = copies.sum(axis=1, keepdims=True) // max(copies.shape[1], 1)
+    wh[:, gap][:, unfilled[gap]] = mean_wh
 
 
 def _scale_estimates(

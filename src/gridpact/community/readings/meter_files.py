@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from gridpact.community.member_types import Holding, Member
+    from gridpact.community.readings.series import RegisterSum
     from gridpact.energy.metering.types import (
         FileFormat,
         MeterData,
@@ -61,23 +62,15 @@ class MeterFiles(NamedTuple):
 
 
 def read_member_readings(
-    files: Sequence[Path],
-    members: Sequence[Member],
-    options: ReadOptions,
-    *,
-    estimates: bool = False,
+    files: Sequence[Path], members: Sequence[Member], options: ReadOptions
 ) -> MeterFiles:
     """Read the consumption and feed-in of the members' metering points.
 
     The grid operator's reports also state the allocation. In other files, a gap is filled from the
     week or the day before if possible, and flagged.
 
-    Args:
-        estimates: whether estimates will be stored, so that they must match the registers.
-
     Raises:
-        InputError: a file cannot be read, no series belongs to a member, or `estimates` cannot
-            match a register.
+        InputError: a file cannot be read, or no series belongs to a member.
     """
     finder = PointFinder(members)
     options = replace(options, meter_of=finder.identify_column)
@@ -127,34 +120,50 @@ def read_member_readings(
     warnings += [item.unit_warning for item in data.formats if item.unit_warning]
     warnings += data.warnings
     if any(rule.values == "total" for item in data.formats for rule in item.profile.columns):
-        divided_data = _divide_rises(files, options, finder)
-        if divided_data is None:
-            message = Message(
-                "The files overlap and have different gaps, so estimates would not add up to the "
-                "registers. Merge them into one file with one row for each time, and import that."
-            )
-            if estimates:
-                raise InputError([Problem("", message)])
-            warnings.append(message)
-        else:
-            divided, _ = _assign_series(divided_data, members, finder)
+        if divided := _divide_rises(files, members, options, finder):
             sums = find_sums(readings, divided, data.slot_length_s)
-            readings = replace(readings, register_sums=sums, register_ends=divided.register_ends)
+            readings = replace(readings, divided=[(divided, sums)])
             if options.fill_whole_days:  # Otherwise the copies cover only the ends of a long gap.
-                scale_copies(readings)
+                scale_copies(readings, sums)
+        else:
+            # A preview has only those copies, whereas an import merges the sums of its files.
+            if not options.fill_whole_days:
+                readings = replace(readings, divided=_divide_each(files, members, options, finder))
+            if not readings.divided:
+                message = Message(
+                    "The files overlap and have different gaps, so estimates would not add up to "
+                    "the registers. Merge them into one file with one row for each time, and "
+                    "import that."
+                )
+                warnings.append(message)
     return MeterFiles(readings, data.formats, notes, warnings, absent)
 
 
 def _divide_rises(
-    files: Sequence[Path], options: ReadOptions, finder: PointFinder
-) -> MeterData | None:
+    files: Sequence[Path], members: Sequence[Member], options: ReadOptions, finder: PointFinder
+) -> Readings | None:
     """Divide each register's rise over its gap; return None if the files do so differently."""
     try:
         data = read_with_gaps(files, replace(options, divides_rises=True))
     except InputError:  # The files agree on all readings, so they differ only within a gap.
         return None
     is_wrong = any(finder.find_holdings(item) for item in data.series if not item.matches_rises)
-    return None if is_wrong else data
+    return None if is_wrong else _assign_series(data, members, finder)[0]
+
+
+def _divide_each(
+    files: Sequence[Path], members: Sequence[Member], options: ReadOptions, finder: PointFinder
+) -> list[tuple[Readings, list[RegisterSum]]]:
+    """Divide the rises of each file on its own; return nothing if that fails for one of them."""
+    parts = []
+    for path in files:
+        divided = _divide_rises([path], members, options, finder)
+        if divided is None:
+            return []
+        data = read_with_gaps([path], options)
+        readings, _ = _assign_series(data, members, finder)
+        parts.append((divided, find_sums(readings, divided, data.slot_length_s)))
+    return parts
 
 
 def names_member(path: Path, members: Sequence[Member], options: ReadOptions) -> bool:

@@ -1,29 +1,31 @@
-"""The last readings of cumulative registers, which show the energy of a gap between two imports."""
+"""The earliest and latest readings of registers, which show the energy between two imports."""
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
-from gridpact.community.readings.register_sums import read_sums
 from gridpact.community.readings.series import RegisterReading, RegisterSum
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.energy.metering.omitted_intervals import GAP_MINUTES_MAX
 from gridpact.energy.metering.plausibility import HIGHEST_W
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
     from gridpact.energy.metering.types import RegisterEnds
 
 ENDS = "differences/register-ends.json"
 
+Ends = tuple[RegisterReading, RegisterReading]
+"""The first and the last of a point's readings."""
+
 
 def combine_directions(
     point: str, taken: Sequence[RegisterEnds | None], given: Sequence[RegisterEnds | None]
-) -> Iterator[tuple[RegisterReading, RegisterReading]]:
+) -> Iterator[Ends]:
     """Yield a point's first and last reading, if all its series are registers read together."""
     registers = [ends for ends in (*taken, *given) if ends]
     times = {(ends.first_s, ends.last_s) for ends in registers}
@@ -35,45 +37,42 @@ def combine_directions(
         yield RegisterReading(point, first_s, *first), RegisterReading(point, last_s, *last)
 
 
-def bridge_imports(folder: Path, firsts: Sequence[RegisterReading]) -> Iterator[RegisterSum]:
-    """Yield the energy from each point's latest stored reading to its first new one."""
-    if not firsts:
-        return
-    stored = _select_latest(read_list(folder / ENDS, RegisterReading))
-    sums = read_sums(folder)
-    for first in firsts:
-        key = key_of(first.point)
-        last = stored.get(key)
-        if last is None or last.time_s >= first.time_s:
-            # The same file may come again with estimates, or another may fill the end of a gap.
-            own = sums.get(key, ())
-            yield from (item for item in own if item.start_s < first.time_s <= item.end_s)
-            continue
-        gap_s = first.time_s - last.time_s
-        sides = (last.taken_wh, first.taken_wh), (last.given_wh, first.given_wh)
-        if gap_s > GAP_MINUTES_MAX * 60 or any(len(a) != len(b) for a, b in sides):
-            continue
-        rises = [[new - old for old, new in zip(*side, strict=True)] for side in sides]
-        # Anything else is another meter, or a counter that starts at 0 in every file.
-        if all(0 <= wh * SECONDS_PER_HOUR <= HIGHEST_W * gap_s for side in rises for wh in side):
-            yield RegisterSum(first.point, last.time_s, first.time_s, *map(sum, rises))
+def measure_rise(first: RegisterReading, last: RegisterReading) -> RegisterSum | None:
+    """Return the energy between two readings, unless they cannot be of the same registers."""
+    sides = (first.taken_wh, last.taken_wh), (first.given_wh, last.given_wh)
+    if any(len(old) != len(new) for old, new in sides):
+        return None
+    rises = [[new - old for old, new in zip(*side, strict=True)] for side in sides]
+    limit = HIGHEST_W * (last.time_s - first.time_s)
+    # Anything else is another meter, or a counter that starts at 0 in every file.
+    if all(0 <= wh * SECONDS_PER_HOUR <= limit for side in rises for wh in side):
+        return RegisterSum(first.point, first.time_s, last.time_s, *map(sum, rises))
+    return None
 
 
-def keep_ends(folder: Path, lasts: Sequence[RegisterReading]) -> None:
-    """Store the last readings of an import."""
-    if lasts:
-        latest = _select_latest([*read_list(folder / ENDS, RegisterReading), *lasts])
-        write_list(folder / ENDS, list(latest.values()))
+def read_ends(folder: Path, new: Sequence[RegisterReading] = ()) -> dict[str, Ends]:
+    """Return each point's earliest and latest reading by its key, among the stored and `new`."""
+    ends: dict[str, Ends] = {}
+    for item in (*read_list(folder / ENDS, RegisterReading), *new):
+        key = key_of(item.point)
+        # Of two readings for one time, the second counts.
+        readings = item, *ends.get(key, ())
+        by_time = attrgetter("time_s")
+        ends[key] = min(readings, key=by_time), max(readings, key=by_time)
+    return ends
+
+
+def keep_ends(folder: Path, new: Sequence[RegisterReading]) -> None:
+    """Store the first and last readings of an import, if no stored ones lie further out."""
+    if new:
+        ends = read_ends(folder, new)
+        write_list(folder / ENDS, [item for pair in ends.values() for item in pair])
 
 
 def erase_ends(folder: Path, is_own: Callable[[str, int, int], bool]) -> None:
     """Remove the readings of a member, which `is_own` tells by a point and a span of time."""
     stored = read_list(folder / ENDS, RegisterReading)
-    kept = [item for item in stored if not is_own(item.point, item.time_s - 1, item.time_s)]
+    # A reading at midnight belongs to the holders of both days.
+    kept = [item for item in stored if not is_own(item.point, item.time_s - 1, item.time_s + 1)]
     if len(kept) < len(stored):
         write_list(folder / ENDS, kept)
-
-
-def _select_latest(readings: Iterable[RegisterReading]) -> dict[str, RegisterReading]:
-    """Return each point's latest reading by its key; of two for one time, the second counts."""
-    return {key_of(item.point): item for item in sorted(readings, key=lambda item: item.time_s)}

@@ -6,6 +6,8 @@ kept in the community's folder, so that an estimate matches them whenever it is 
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
+from datetime import datetime
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
@@ -16,9 +18,11 @@ from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.member_types import key_of
 from gridpact.community.readings.series import FED_IN, TAKEN, RegisterSum
 from gridpact.core.units import SECONDS_PER_DAY, split_by_largest_remainder
+from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
+    from datetime import date, tzinfo
     from pathlib import Path
 
     from gridpact.community.readings.series import Readings
@@ -54,9 +58,9 @@ def find_sums(readings: Readings, divided: Readings, slot_length_s: int) -> list
     return sums
 
 
-def scale_copies(readings: Readings) -> None:
+def scale_copies(readings: Readings, sums: Sequence[RegisterSum]) -> None:
     """Scale the values that the reader has copied into a register's gaps to its sums, in place."""
-    for item in readings.register_sums:
+    for item in sums:
         row = readings.points.index(item.point)
         gap = slice(*np.searchsorted(readings.starts_s, [item.start_s, item.end_s]))
         if readings.unread[row, gap].all():
@@ -96,64 +100,34 @@ def join_at_edges(
         yield before
 
 
+def list_days(item: RegisterSum, zone: tzinfo) -> list[date]:
+    """Return the local days that a sum overlaps."""
+    times_s = item.start_s, item.end_s - 1
+    return days_between(*(datetime.fromtimestamp(time_s, zone).date() for time_s in times_s))
+
+
 def read_sums(folder: Path, new: Sequence[RegisterSum] = ()) -> dict[str, list[RegisterSum]]:
     """Return the stored sums by the key of their point; `new` replace those that they overlap."""
-    by_point = _group_by_point(new)
-    bounds = {
-        key: np.array(sorted((item.start_s, item.end_s) for item in sums))
-        for key, sums in by_point.items()
-    }
-    for item in read_list(folder / SUMS, RegisterSum):
-        key = key_of(item.point)
-        if key in bounds:
-            starts_s, ends_s = bounds[key].T
-            index = np.searchsorted(ends_s, item.start_s, side="right")
-            if index < len(starts_s) and starts_s[index] < item.end_s:
-                continue
-        by_point.setdefault(key, []).append(item)
+    by_point = group_by_point(read_list(folder / SUMS, RegisterSum))
+    for key, sums in group_by_point(new).items():
+        by_point[key] = replace_sums(by_point.get(key, []), sums)
     return by_point
 
 
-def prefer_stored_sums(folder: Path, readings: Readings) -> tuple[list[RegisterSum], list[str]]:
-    """Return the sums of an import, with the stored ones where its files begin or end inside them.
-
-    Such a file knows only a part of that time, so its own sums would lose the energy of the rest.
-
-    Returns:
-        The sums, and the points for which the stored sums do not cover that time either.
-    """
-    stored = read_sums(folder) if readings.register_ends else {}
-    new = _group_by_point(readings.register_sums)
-    conflicts = []
-    for first, last in readings.register_ends:
-        key = key_of(first.point)
-        known = stored.get(key, [])
-        for cut in known:
-            if not any(cut.start_s < end.time_s < cut.end_s for end in (first, last)):
-                continue
-            own = new.get(key, [])
-            start_s, end_s = _find_overlapping_span(cut, [*known, *own])
-            kept = [item for item in known if start_s <= item.start_s < end_s]
-            if sum(item.end_s - item.start_s for item in kept) == end_s - start_s:
-                new[key] = kept + [item for item in own if not start_s <= item.start_s < end_s]
-            else:
-                conflicts.append(first.point)
-    return [item for own in new.values() for item in own], list(dict.fromkeys(conflicts))
+def replace_sums(old: Sequence[RegisterSum], new: Sequence[RegisterSum]) -> list[RegisterSum]:
+    """Return one point's new sums, and the old ones that overlap none of them."""
+    starts_s = sorted(item.start_s for item in new)
+    ends_s = sorted(item.end_s for item in new)
+    kept = [
+        item
+        for item in old
+        if bisect_right(ends_s, item.start_s) == bisect_left(starts_s, item.end_s)
+    ]
+    return [*new, *kept]
 
 
-def _find_overlapping_span(first: RegisterSum, sums: Sequence[RegisterSum]) -> tuple[int, int]:
-    """Return the start and end of a sum together with all that overlap it, also through others."""
-    start_s = end_s = 0
-    for item in sorted(sums, key=lambda item: item.start_s):
-        if item.start_s >= end_s:
-            if end_s > first.start_s:
-                break
-            start_s = item.start_s
-        end_s = max(end_s, item.end_s)
-    return start_s, end_s
-
-
-def _group_by_point(sums: Sequence[RegisterSum]) -> dict[str, list[RegisterSum]]:
+def group_by_point(sums: Sequence[RegisterSum]) -> dict[str, list[RegisterSum]]:
+    """Return sums by the key of their point."""
     by_point: dict[str, list[RegisterSum]] = {}
     for item in sums:
         by_point.setdefault(key_of(item.point), []).append(item)

@@ -89,10 +89,13 @@ class Readings:
     """Shape (P, T): the `Flag` of each reading, the worse one if a point has two directions."""
     stated: bool = False
     """Whether the files contain the grid operator's allocation."""
-    register_sums: Sequence[RegisterSum] = ()
-    """The energy that cumulative registers counted on the days on which they have gaps."""
     register_ends: Sequence[tuple[RegisterReading, RegisterReading]] = ()
     """The first and the last reading of each point that has only cumulative registers."""
+    divided: Sequence[tuple[Readings, Sequence[RegisterSum]]] = ()
+    """The files with each register's rise divided over its gap, and the sums of the days with gaps.
+
+    There is one pair for all files, or one for each if they overlap and have different gaps.
+    """
     unread: NDArray[np.bool_] = field(init=False)
     """Shape (P, T): whether the files have no value, so that the energy is zero or filled in."""
 

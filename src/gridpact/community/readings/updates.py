@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.members.terms import ledger_point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.estimates import is_placeholder
+from gridpact.community.readings.intervals import add_up
 from gridpact.energy.metering.types import Flag
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay, split_marks
 from gridpact.ledger.rules.transactions import Kind
@@ -36,8 +38,9 @@ def find_updates(
 ) -> Updates:
     """Compare imported readings and their quality marks with the stored ones.
 
-    A metering point with gaps on a day is skipped, unless estimates are allowed. Readings from the
-    grid operator's report are replaced only by those of another report.
+    A metering point with gaps on a day is skipped, unless estimates are allowed; the gaps then keep
+    the stored readings. Readings from the grid operator's report are replaced only by those of
+    another report.
     """
     rows = {ledger_point_id(office, point): row for row, point in enumerate(readings.points)}
     ends = [*readings.firsts[1:], len(readings.starts_s)]
@@ -64,7 +67,7 @@ def find_updates(
                     continue
                 taken, allocated, given, sold = readings.wh[:, rows[name], first:end].tolist()
                 flags = readings.flags[rows[name], first:end]
-                imported[name] = MarkedPoint(
+                point = MarkedPoint(
                     name,
                     taken if takes else [],
                     given if gives else [],
@@ -74,6 +77,7 @@ def find_updates(
                     (flags == Flag.SUBSTITUTE.value).nonzero()[0].tolist(),
                     (flags == Flag.PROVISIONAL.value).nonzero()[0].tolist(),
                 )
+                imported[name] = _fill_from_stored(stored[name], point) if name in stored else point
             merged = {
                 name: keep_final_values(stored[name], point) if name in stored else point
                 for name, point in imported.items()
@@ -85,6 +89,36 @@ def find_updates(
                 ordered = [points[name] for name in sorted(points)]
                 energies[person.id, day] = MarkedEnergy(version, ordered)
     return Updates(energies, dict(ignored))
+
+
+def _fill_from_stored(stored: MarkedPoint, imported: MarkedPoint) -> MarkedPoint:
+    """Fill the gaps of imported readings with stored ones, which no estimate may replace."""
+    old_count, new_count = (len(item.taken_wh or item.given_wh) for item in (stored, imported))
+    if not imported.estimated or len(stored.estimated) == old_count:
+        return imported
+    count = gcd(old_count, new_count)
+    # `add_up` would drop the mark of a gap that shares a longer interval with a provisional value.
+    gaps = {index * count // new_count for index in imported.estimated}
+    stored = add_up(stored, count)
+    kept = gaps.difference(stored.estimated)
+    if not kept:
+        return imported
+    imported = add_up(imported, count)
+    zeros = [0] * count  # for a direction or an allocation that only the import has
+    taken, given, allocated, sold = (
+        [(old_wh or zeros)[index] if index in kept else wh for index, wh in enumerate(new_wh)]
+        for old_wh, new_wh in zip(get_registers(stored), get_registers(imported), strict=True)
+    )
+    return MarkedPoint(
+        imported.point,
+        taken,
+        given,
+        allocated,
+        sold,
+        sorted(gaps - kept),
+        sorted(kept.intersection(stored.substitute) | set(imported.substitute) - gaps),
+        sorted(kept.intersection(stored.provisional) | set(imported.provisional) - gaps),
+    )
 
 
 def keep_final_values(stored: MarkedPoint, imported: MarkedPoint) -> MarkedPoint:

@@ -1,7 +1,7 @@
 """Estimates add up to the energy that a cumulative register counted across the gap."""
 
 from datetime import date, datetime, timedelta
-from itertools import product
+from itertools import pairwise, product
 from random import Random
 
 import pytest
@@ -16,7 +16,6 @@ from gridpact.community.readings.copies import erase_copies
 from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.register_sums import read_sums
 from gridpact.community.readings.series import TAKEN
-from gridpact.core.errors import InputError
 from gridpact.energy.metering.types import ReadOptions
 from gridpact.node.signer.keyfile import unlock
 
@@ -47,8 +46,8 @@ def write_registers(path, wh, gaps, rows=None, per_hour=1):
     return path
 
 
-def import_files(office, *files, estimates):
-    plan = import_of(office, files, FORM, estimates=estimates)
+def import_files(office, *files, estimates, form=FORM):
+    plan = import_of(office, files, form, estimates=estimates)
     office.write(plan.tasks, unlock(office.folder / KEY))
     keep_findings(office, plan)
     return plan
@@ -148,14 +147,10 @@ def test_overlapping_files_that_fill_or_share_a_gap_keep_the_total(office: Offic
     [([], range(216, 289)), ([], range(210, 221)), ([range(215, 250)], None)],
     ids=["its end", "its middle", "with another gap"],
 )
-def test_file_that_fills_part_of_a_gap_stops_estimates(office: Office, tmp_path, gaps, rows, form):
-    _, files = write_overlapping_files(tmp_path, gaps, rows)
-    with pytest.raises(InputError):
-        import_of(office, files, form, estimates=True)
-    plan = import_of(office, files, form, estimates=False)
-    assert plan.tasks
-    assert plan.doubts
-    assert not plan.register_sums
+def test_file_may_fill_part_of_anothers_gap(office: Office, tmp_path, gaps, rows, form):
+    wh, files = write_overlapping_files(tmp_path, gaps, rows)
+    import_files(office, *files, estimates=True, form=form)
+    assert sum(read_wh(office, "m1")) == sum(wh[ADA])
 
 
 @pytest.mark.parametrize("first", [210, 216])
@@ -174,17 +169,148 @@ def test_later_file_that_ends_in_a_gap_keeps_the_total(office: Office, tmp_path,
     wh, files = write_overlapping_files(tmp_path, [], rows)
     for file, flag in zip(files, estimates, strict=True):
         import_files(office, file, estimates=flag)
-    if not estimates[-1]:
+    if not any(estimates):
         fill_gaps(office)
     assert sum(read_wh(office, "m1")) == sum(wh[ADA])
 
 
-def test_later_file_with_a_longer_gap_stops_estimates(office: Office, tmp_path):
-    _, files = write_overlapping_files(tmp_path, [range(215, 250)], range(205, HOURS + 1))
+def test_later_file_with_a_longer_gap_keeps_the_total(office: Office, tmp_path):
+    wh, files = write_overlapping_files(tmp_path, [range(215, 250)], range(205, HOURS + 1))
     import_files(office, files[0], estimates=False)
-    with pytest.raises(InputError):
-        import_of(office, files[1:], FORM, estimates=True)
-    assert import_of(office, files[1:], FORM, estimates=False).doubts
+    import_files(office, files[1], estimates=True)
+    assert sum(read_wh(office, "m1")) == sum(wh[ADA])
+
+
+def write_intervals(path, wh, rows, per_hour=1):
+    start = datetime.fromisoformat(f"{FIRST}T00:00+01:00")
+    lines = [f"{(start + timedelta(hours=row / per_hour)).isoformat()},{wh[row]}" for row in rows]
+    path.write_text("\n".join([f"start,{ADA}", *lines]) + "\n")
+    return path
+
+
+@pytest.mark.parametrize(("old", "new"), [(1, 1), (1, 4), (4, 1)])
+def test_gaps_in_interval_values_keep_stored_readings(office: Office, tmp_path, old, new):
+    rng = Random(0)
+    quarters = [rng.randint(0, 500) for _ in range(4 * HOURS)]
+    wh = {4: quarters, 1: [sum(quarters[4 * hour : 4 * hour + 4]) for hour in range(HOURS)]}
+    for per_hour, hours in ((old, range(HOURS)), (new, range(174, 220))):
+        rows = range(hours.start * per_hour, hours.stop * per_hour)
+        file = write_intervals(tmp_path / f"{hours.start}.csv", wh[per_hour], rows, per_hour)
+        import_files(office, file, estimates=True, form={"unit": "wh"})
+    assert sum(read_wh(office, "m1")) == sum(quarters)
+    assert not any(energy_of(office, "m1", day).points[0].estimated for day in DAYS)
+
+
+@pytest.mark.parametrize("estimates", [False, True])
+def test_interval_values_may_fill_part_of_a_gap(office: Office, tmp_path, estimates):
+    wh, files = write_overlapping_files(tmp_path, [], None)
+    import_files(office, files[0], estimates=True)
+    file = write_intervals(tmp_path / "intervals.csv", wh[ADA], range(168, 216))
+    import_files(office, file, estimates=estimates, form={"unit": "wh"})
+    assert sum(read_wh(office, "m1")) == sum(wh[ADA])
+
+
+@pytest.mark.parametrize("estimates", [False, True])
+def test_a_gap_with_nothing_to_copy_is_divided_evenly(office: Office, tmp_path, estimates):
+    wh = list_usual_wh()
+    file = write_registers(tmp_path / "r.csv", wh, {ADA: [range(3, 70)]})
+    for flag in (True, estimates):
+        import_files(office, file, estimates=flag)
+        assert read_wh(office, "m1") == wh[ADA]
+
+
+def cut_into_files(folder, wh, rng):
+    """Write two to four files that may overlap or leave a gap, and return them in random order."""
+    cuts = [0, *sorted(rng.sample(range(12, HOURS, 12), rng.randint(1, 3))), HOURS]
+    cuts[1:-1] = [hour + rng.choice([0, rng.randint(-3, 3)]) for hour in cuts[1:-1]]
+
+    def choose_gap():
+        start = rng.randint(2, HOURS - 5)
+        return range(start, min(start + rng.randint(2, 55), HOURS - 2))
+
+    common = {point: [choose_gap() for _ in range(rng.randint(0, 3))] for point in wh}
+    files = []
+    for start, end in pairwise(cuts):
+        shift = rng.choice([0, rng.randint(-60, 0), rng.randint(0, (end - start) // 2)])
+        first = max(start + shift, 0) if start else 0
+        last = min(end + rng.choice([0, rng.randint(0, 60)]), HOURS)
+        gaps = {point: [*common[point], choose_gap()][: rng.randint(2, 5)] for point in wh}
+        rows = range(first, last + 1)
+        # A column without two readings in a row has no energy, and is rejected as empty.
+        for own in gaps.values():
+            if sum(all(row not in gap for gap in own) for row in rows) < 6:
+                own.clear()
+        files.append(write_registers(folder / f"from-{start}.csv", wh, gaps, rows))
+    rng.shuffle(files)
+    return files
+
+
+def read_measured(office):
+    """Return the energy of each stored interval that is no estimate, by point and hour."""
+    return {
+        (point, 24 * number + hour): wh
+        for point, member in ((ADA, "m1"), (SUN, "m2"))
+        for number, day in enumerate(DAYS)
+        if (energy := energy_of(office, member, day))
+        for hour, wh in enumerate(energy.points[0].taken_wh or energy.points[0].given_wh)
+        if hour not in energy.points[0].estimated
+    }
+
+
+def is_complete(office):
+    return all(energy_of(office, member, day) for member in ("m1", "m2") for day in DAYS)
+
+
+def check_random_imports(office, folder, seed):
+    """Import one series in random pieces, check its readings and total, and return the plans."""
+    rng = Random(seed)
+    wh = {
+        point: [rng.randint(usual // 9, usual) for usual in values]
+        for point, values in list_usual_wh().items()
+    }
+    files = cut_into_files(folder, wh, rng)
+    plans = []
+    skipped = []
+    measured = {}
+    while files:
+        together = [files.pop() for _ in range(rng.choice([1, rng.randint(1, len(files))]))]
+        plans.append(import_files(office, *together, estimates=rng.random() < 0.6))
+        skipped += [together] if plans[-1].skipped_days else []
+        before = measured
+        measured = read_measured(office)
+        assert before.items() <= measured.items()
+        assert all(wh[point][hour] == value for (point, hour), value in measured.items())
+    # Days without any stored readings wait, and cannot be billed until they are estimated.
+    if not is_complete(office):
+        fill_gaps(office)
+    if not is_complete(office):  # Days before the first stored one need the warning's remedy.
+        for together in skipped:
+            import_files(office, *together, estimates=True)
+    assert measured.items() <= read_measured(office).items()
+    assert [sum(read_wh(office, member)) for member in ("m1", "m2")] == list(map(sum, wh.values()))
+    return plans
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_random_imports_keep_readings_and_totals(office: Office, tmp_path, seed):
+    check_random_imports(office, tmp_path, seed)
+
+
+@pytest.mark.parametrize("route", ["one file", "together", "in order", "later file first"])
+@pytest.mark.parametrize("falls", [False, True])
+def test_a_fall_across_a_gap_gets_a_warning(office: Office, tmp_path, route, falls):
+    wh = list_usual_wh()
+    wh[ADA][220] -= 1_000_000 * falls
+    parts = [None] if route == "one file" else [range(217), range(240, HOURS + 1)]
+    files = [
+        write_registers(tmp_path / f"part-{n}.csv", wh, {ADA: [range(216, 240)]}, rows)
+        for n, rows in enumerate(parts)
+    ]
+    if route == "later file first":
+        files.reverse()
+    batches = [files] if route == "together" else [[file] for file in files]
+    plans = [import_files(office, *batch, estimates=True) for batch in batches]
+    assert any(str(text).startswith(ADA) for text in plans[-1].doubts) == falls
 
 
 def test_a_new_meter_gives_no_sum(office: Office, tmp_path):

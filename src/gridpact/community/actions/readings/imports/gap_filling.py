@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import date, datetime
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.actions.billing.changed_amounts import Correction, corrections
@@ -13,7 +13,7 @@ from gridpact.community.members.directory import read_people
 from gridpact.community.modes.lookup import get_mode
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
-from gridpact.community.readings.register_sums import read_sums
+from gridpact.community.readings.register_sums import list_days, read_sums
 from gridpact.community.readings.settlement import awaits_files, plan_settlement
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.views.readings.completeness import find_first_day
@@ -21,7 +21,6 @@ from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from gridpact.community.office import Office, Task
-    from gridpact.community.readings.series import RegisterSum
 
 
 class GapFilling(NamedTuple):
@@ -48,7 +47,9 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     }
     start = min((min(by_day) for by_day in sum_ledger(office).values()), default=date.max)
     sums = {
-        item: _list_days(office, item) for own in read_sums(office.folder).values() for item in own
+        item: list_days(item, office.settings.zone)
+        for own in read_sums(office.folder).values()
+        for item in own
     }
     sums = {item: spanned for item, spanned in sums.items() if not days.isdisjoint(spanned)}
     # A register's gap may have begun on days that were estimated before its energy was known.
@@ -75,8 +76,3 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
         list(corrections(office, people, tasks)),
         tasks,
     )
-
-
-def _list_days(office: Office, item: RegisterSum) -> list[date]:
-    times_s = item.start_s, item.end_s - 1
-    return days_between(*(datetime.fromtimestamp(t, office.settings.zone).date() for t in times_s))

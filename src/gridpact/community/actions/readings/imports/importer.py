@@ -15,7 +15,6 @@ from gridpact.community.actions.readings.imports.late_readings import (
     remove_late_readings,
 )
 from gridpact.community.actions.readings.imports.summary import (
-    describe_bridges,
     describe_files,
     describe_invoiced_imbalance,
     find_estimated_days,
@@ -51,7 +50,7 @@ from gridpact.community.readings.deliveries import (
     read_own_ids,
 )
 from gridpact.community.readings.directions import describe_unseen_directions
-from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.estimates import rescale_estimates, with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import (
     days_with_readings,
@@ -68,8 +67,9 @@ from gridpact.community.readings.operator_points import (
 )
 from gridpact.community.readings.operator_report import Difference
 from gridpact.community.readings.quality import Marks, find_marks
-from gridpact.community.readings.register_ends import bridge_imports, keep_ends
-from gridpact.community.readings.register_sums import keep_sums, prefer_stored_sums
+from gridpact.community.readings.register_ends import keep_ends
+from gridpact.community.readings.register_merger import RegisterMerger
+from gridpact.community.readings.register_sums import keep_sums
 from gridpact.community.readings.settlement import plan_settlement
 from gridpact.community.readings.shapes import check_shapes
 from gridpact.community.readings.skipped_days import describe_skipped_days
@@ -94,7 +94,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.member_types import Member, Person
     from gridpact.community.office import Office
-    from gridpact.community.readings.series import Readings
+    from gridpact.community.readings.series import Readings, RegisterSum
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.ledger.days.types import MarkedEnergy
 
@@ -158,48 +158,26 @@ def import_of(
         return plan
     members = [item.member for item in people]
     try:
-        readings, formats, notes, skipped, absent = read_member_readings(
-            files, members, options, estimates=estimates
-        )
+        readings, formats, notes, skipped, absent = read_member_readings(files, members, options)
     except InputError as error:
         tables = [path for path in files if path not in contents]
         raise add_series_faults(office, tables, options, error) from None
-    bridges = list(bridge_imports(office.folder, [first for first, _ in readings.register_ends]))
-    sums, conflicts = prefer_stored_sums(office.folder, readings)
-    skipped = [*skipped, *_describe_conflicts(conflicts, estimates=estimates)]
-    readings = replace(readings, register_sums=list(dict.fromkeys([*bridges, *sums])))
-    notes += describe_bridges(office, bridges)
+    registers = RegisterMerger(office, readings)
     unseen = describe_unseen_directions(office, people, absent)
     plan = plan._replace(
         # Only chosen and detected profiles are remembered.
         formats=[replace(f, basis="chosen") if f.profile in mapped else f for f in formats],
-        about_files=[*notes],
-        doubts=[*backlog.warnings, *skipped_files, *skipped, *unseen],
+        about_files=[*notes, *registers.notes],
+        doubts=[*backlog.warnings, *skipped_files, *skipped, *registers.warnings, *unseen],
         replaces_devices=replaces_devices,
-        register_sums=readings.register_sums,
-        register_ends=[last for _, last in readings.register_ends],
+        register_sums=registers.list_sums(),
+        register_ends=registers.ends,
     )
     planner = _Planner(office, people, members, readings, estimates)
     plan = planner.check_files(plan)
     plan, aligned = planner.select_updates(plan)
     plan = planner.compare_with_ledger(plan, aligned.imported, files, options)
     return planner.plan_tasks(plan, aligned, backlog)
-
-
-def _describe_conflicts(points: Sequence[str], *, estimates: bool) -> list[Message]:
-    """Return a warning for each point whose gaps fit no earlier import's, or stop its estimates."""
-    warnings = [
-        Message(
-            "{point}: the file begins or ends inside a gap of an earlier import, so estimates "
-            "would not add up to the registers. Merge the files into one with one row for each "
-            "time, and import that.",
-            point=point,
-        )
-        for point in points
-    ]
-    if warnings and estimates:
-        raise InputError([Problem("", warning) for warning in warnings])
-    return warnings
 
 
 def _read_messages(files: Sequence[Path], parsed: Mapping[Path, Content]) -> dict[Path, Content]:
@@ -296,8 +274,8 @@ class _Planner:
         bills_day = office.settings.bills_day
         energies = aligned.imported | aligned.stored
         silent = silent_days(office, people, {day for _, day in energies})
-        if self.estimates:
-            energies = self._add_estimates(energies)
+        if self.estimates or plan.register_sums:
+            energies = self._add_estimates(energies, plan.register_sums)
         changed = {day for _, day in energies}
         # An interrupted import may have left readings that no settlement has followed.
         due = {*changed, *silent, *unsettled_days(office), *backlog.days}
@@ -332,13 +310,18 @@ class _Planner:
             device_differences=differences,
         )
 
-    def _add_estimates(self, energies: _Energies) -> _Energies:
+    def _add_estimates(self, energies: _Energies, sums: Sequence[RegisterSum]) -> _Energies:
         office = self.office
         span = days_with_readings(office, {day for _, day in energies})
         if not span:
             return energies
         people = restrict_to_contracts(office, self.people)
-        filled = with_estimates(office, people, energies, span, self.readings.register_sums)
+        if not self.estimates:
+            rescaled = rescale_estimates(office, people, energies, span, sums)
+            return energies | {
+                key: item for key, item in rescaled.items() if not has_ended(office, key[1])
+            }
+        filled = with_estimates(office, people, energies, span, sums)
         wanted = {d for d in span if office.settings.bills_day(d) or d in self.readings.days}
         return {
             key: item

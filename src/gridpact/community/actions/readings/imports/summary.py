@@ -9,15 +9,14 @@ from typing import TYPE_CHECKING
 from gridpact.community.ledger_days import energy_of, settled_day
 from gridpact.community.members.terms import point_id
 from gridpact.community.readings.allocation_balance import describe_imbalance
-from gridpact.core.text.translation import Energy, Message
-from gridpact.energy.tables.calendar import local_text
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from gridpact.community.member_types import Person
     from gridpact.community.office import Office
-    from gridpact.community.readings.series import Readings, RegisterSum
+    from gridpact.community.readings.series import Readings
     from gridpact.energy.metering.types import FileFormat
     from gridpact.ledger.days.types import MarkedEnergy
 
@@ -36,20 +35,6 @@ def describe_files(
         )
     if any(file_format.overrides_unit for file_format in formats):
         yield Message("The unit contradicts the file, so it applies to this import only.")
-
-
-def describe_bridges(office: Office, bridges: Sequence[RegisterSum]) -> Iterator[Message]:
-    """Yield a note for each point whose registers have risen since the previous import."""
-    for item in bridges:
-        if wh := item.taken_wh + item.given_wh:
-            yield Message(
-                "{point}: the registers rose by {energy} between the last imported reading at "
-                "{start} and {end}; estimates of that time add up to this energy",
-                point=item.point,
-                energy=Energy(wh),
-                start=local_text(item.start_s, office.settings.zone),
-                end=local_text(item.end_s, office.settings.zone),
-            )
 
 
 def describe_invoiced_imbalance(

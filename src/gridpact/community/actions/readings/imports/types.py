@@ -101,7 +101,7 @@ class Import(NamedTuple):
     register_sums: Sequence[RegisterSum] = ()
     """The energy that cumulative registers counted on the days on which they have gaps."""
     register_ends: Sequence[RegisterReading] = ()
-    """The last reading of each point that has only cumulative registers."""
+    """The first and the last reading of each point that has only cumulative registers."""
 
     @property
     def gross_values(self) -> list[Message]:
