@@ -60,7 +60,7 @@ def report(folder: Path, allocated: float) -> Path:
 def test_the_operators_split_is_billed_and_differences_are_listed(folder: Path) -> None:
     """By key Ada would get 2 kWh; the operator says 1.5."""
     said = run("import", folder, report(folder, 1.5)).output
-    assert "the dynamic key would allocate 1 reading differently" in said
+    assert "the dynamic sharing key would allocate 1 reading differently" in said
     listed = (folder / "differences" / "2026-11-01.csv").read_text("utf-8-sig")
     assert listed.splitlines()[1] == f"2026-11-01 12:00,{ADA},1500,2000"
     office = Office.open(folder)
