@@ -224,6 +224,8 @@ RARE_SEEDS = (
 )
 FROZEN_AT_SAVED_VALUE = 40_939
 """A register rests at its saved value, and passes its former one during an outage."""
+ZEROS_AFTER_FIRST_RISE = 60_901
+"""An hourly meter sends zeros just after a register's first rise at a new source."""
 
 
 @cases("seed", [*range(12), *RARE_SEEDS], sorted(set(range(12, 500)).difference(RARE_SEEDS)))
@@ -235,7 +237,7 @@ def test_energy_is_never_invented_and_measured_slots_are_true(seed, tmp_path):
     check_slots(home, device, slots)
 
 
-@cases("seed", [*range(20), FROZEN_AT_SAVED_VALUE], range(20, 500))
+@cases("seed", [*range(20), FROZEN_AT_SAVED_VALUE, ZEROS_AFTER_FIRST_RISE], range(20, 500))
 def test_restarts_and_changes_of_source_lose_only_their_outage(seed, tmp_path):
     rng = Random(seed)
     home = Home(rng)

@@ -190,7 +190,8 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
     if state.last.at_ms < meter.replaced_ms:
         return _replace_meter(state, sample, meter.replaced_ms, limits)
     if not can_continue(state, sample, limits):
-        return _doubt(state, sample)
+        update = _skip_first_rise(state, limits)
+        return update.then(_doubt(update.state, sample))
     # A new meter's value may be plausible by chance, so wait for the register that is impossible.
     # If only this one keeps counting for an hour, the other one has failed alone.
     if meter.is_lost:
@@ -218,6 +219,18 @@ def _track(state: RegisterState, sample: Sample, meter: _Meter, limits: Limits) 
     else:
         ignored = Update(state._replace(suspect=None))
     return ignored.then(_accept(ignored.state, sample, meter, limits))
+
+
+def _skip_first_rise(state: RegisterState, limits: Limits) -> Update:
+    """Skip a new source's first rise that is held back, so that its second one is not lost too."""
+    rise = state.suspect
+    if rise is None or not _is_unproven(state):
+        return Update(state)
+    if rise.milliwh <= state.last.milliwh or not can_continue(state, rise, limits):
+        return Update(state)
+    update = skip_gap(state, rise, limits)
+    risen = update.state._replace(suspect=None, moved_ms=rise.at_ms, alive_ms=rise.at_ms)
+    return update._replace(state=risen)
 
 
 def _doubt(state: RegisterState, sample: Sample) -> Update:
