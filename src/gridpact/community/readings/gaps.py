@@ -133,8 +133,10 @@ def describe_incomplete(names: Mapping[date, list[str]]) -> Iterator[Message]:
     """Describe each span of days that an import skips because of gaps of the same members."""
     for count, days, members in _list_spans(names, ()):
         yield Message(
-            "{days} lacks some readings of {members}: not imported; add --estimate to fill gaps",
-            "{days} lack some readings of {members}: not imported; add --estimate to fill gaps",
+            "{days} lacks some readings of {members}: not imported; import this file again, "
+            "together with one that has the rest, or with --estimate to fill gaps",
+            "{days} lack some readings of {members}: not imported; import this file again, "
+            "together with one that has the rest, or with --estimate to fill gaps",
             count=count,
             days=days,
             members=members,
