@@ -19,7 +19,7 @@ from gridpact.community.billing.issue_log import read_bills
 from gridpact.community.office import KEY, MARKET, SETTINGS, Office
 from gridpact.ledger.limits.types import BookingHistory
 from gridpact.ledger.oversight.types import REPLACEMENT_S, NoticeKind, list_notices
-from gridpact.node.health import office_conditions
+from gridpact.node.health import stored_state
 from gridpact.node.signer.keyfile import unlock
 
 JUNE, JULY = date(2026, 6, 30), date(2026, 7, 1)
@@ -139,7 +139,7 @@ def test_cancelled_documents_raise_notices_only_until_they_are_replaced(
     assert list_shown() == {}
     with monkeypatch.context() as patch:
         later_s = partners.open().now_s() + REPLACEMENT_S
-        patch.setattr(office_conditions, "compute_market_time_s", lambda *_: later_s)
+        patch.setattr(stored_state, "compute_market_time_s", lambda *_: later_s)
         assert list_shown() == expected != {}
     close_month(partners.open(), 6)
     assert list_notices(partners.open().view, MARKET) == []

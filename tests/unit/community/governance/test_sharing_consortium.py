@@ -146,11 +146,15 @@ def test_false_readings_and_corrections_wait_for_the_witness(tmp_path, market):
     report(folder)
     compare_readings(folder)
     perform(ApproveRun("2026-11"), open_session(folder, date(2027, 1, 1)), Request("command", "o"))
-    run("community", "cancel", folder, issued_documents(consortium.open())[0].document.number)
+    cancelled = issued_documents(consortium.open())[0].document.number
+    run("community", "cancel", folder, cancelled)
     close(folder)
     for document in (item.document for item in issued_documents(consortium.open())):
         path = folder / "documents" / "2026-11" / f"{document.number}.pdf"
-        if not document.cancels:
+        if document.number == cancelled:
+            done = call("verify", path, "--validators", consortium.third, "--json")
+            assert (done.code, json.loads(done.out)["document"]) == (2, "cancelled")
+        elif not document.cancels:
             assert document.readings.confirmed_days == 1
             assert "validator-2" in run("verify", path, "--validators", consortium.third)
 
