@@ -193,7 +193,7 @@ class EnergyReader:
         if folder.community is None:
             totals = add_totals(days.values())
             return sum_ledger_saving(totals, is_simulated=not folder.lacks_office)
-        snapshot = folder.community.read()
+        snapshot = self._context.community.read()  # It hides documents that wait for the copy.
         return sum_office_saving(snapshot, self._member, period.first, period.last, days)
 
     def _read_carbon(
