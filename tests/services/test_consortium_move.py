@@ -20,6 +20,7 @@ from gridpact.community.actions.succession import consortium
 from gridpact.community.actions.succession.switch import CONFIRMATION, STAGING, switch_chain
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.errors import GridpactError
+from gridpact.ledger.governance.types import list_proposals
 from gridpact.ledger.oversight.pending import list_pending_days
 from gridpact.ledger.oversight.types import list_notices
 from gridpact.ledger.policy.moves import PAUSE, Pause
@@ -75,6 +76,8 @@ class Network:
 
     def approve(self, number):
         for name in (WITNESS, THIRD):
+            # On CometBFT, a partner may store the proposal's block a moment after the office.
+            self.wait_for(lambda view: number in [p.number for p in list_proposals(view)], name)
             run("proposal", "approve", self.homes[name], number)
         self.wait_for(lambda view: len(view.value("proposals").proposals[-1].approvals) == 3)
 
