@@ -31,6 +31,9 @@ from gridpact.node.storage.schema import expected_schema, schema_of
 from gridpact.node.storage.writer_versions import Writer
 
 RELEASED = Path(__file__).parents[3] / "released/6c60bda/forgotten/ledger"
+# No real release may have these numbers, because a test needs versions other than its own.
+NEXT = "70.0.0"
+AFTER_NEXT = "71.0.0"
 LATER = "77.1.0"
 Install = Callable[[str], None]
 
@@ -86,26 +89,26 @@ def test_a_new_ledger_names_its_writer(ledger: Path) -> None:
 
 def test_each_version_that_writes_gets_a_row(ledger: Path, install: Install) -> None:
     height = audit_ledger(ledger).height
-    install("0.7.0")
+    install(NEXT)
     LedgerStore.open(ledger).close()
-    opened = [Writer(1, __version__), Writer(height + 1, "0.7.0")]
+    opened = [Writer(1, __version__), Writer(height + 1, NEXT)]
     assert writers(ledger) == opened
     assert audit_ledger(ledger).written_by == opened[:1], "it has written no block"
-    install("0.8.0")
+    install(AFTER_NEXT)
     add_block(ledger)
     add_block(ledger)
-    wrote = [Writer(1, __version__), Writer(height + 1, "0.8.0")]
+    wrote = [Writer(1, __version__), Writer(height + 1, AFTER_NEXT)]
     assert writers(ledger) == audit_ledger(ledger).written_by == wrote
     install(__version__)
     LedgerStore.open(ledger).close()
     assert writers(ledger) == [*wrote, Writer(height + 3, __version__)]
-    install("0.8.0")
+    install(AFTER_NEXT)
     LedgerStore.open(ledger).close()
     assert writers(ledger) == wrote
 
 
 def test_readers_leave_no_row(ledger: Path, install: Install) -> None:
-    install("0.7.0")
+    install(NEXT)
     snapshot_ledger(ledger)
     assert writers(ledger) == [Writer(1, __version__)]
 
@@ -114,9 +117,9 @@ def test_a_ledger_from_a_snapshot_begins_with_its_own_writer(
     ledger: Path, tmp_path: Path, install: Install
 ) -> None:
     data, record = snapshot_ledger(ledger)
-    install("0.7.0")
+    install(NEXT)
     restore_ledger(data, tmp_path / "again", where="s")
-    assert writers(tmp_path / "again") == [Writer(record.height + 1, "0.7.0")]
+    assert writers(tmp_path / "again") == [Writer(record.height + 1, NEXT)]
     assert audit_ledger(tmp_path / "again").violations == []
 
 
@@ -220,7 +223,7 @@ def test_required_version_may_be_unknown(
 
 def test_a_ledger_that_is_too_new_is_not_written_to(ledger: Path, install: Install) -> None:
     newer_store(ledger)
-    install("0.7.0")
+    install(NEXT)
     with pytest.raises(InputError, match="store version 77"):
         LedgerStore.open(ledger)
     with closing(sqlite3.connect(ledger / "ledger.sqlite")) as db:
