@@ -23,6 +23,23 @@ _MAX_UNSEEN_MS = 30 * MINUTE_MS
 """In a longer time without news, any load may have started and ended."""
 
 
+def recall_falls(state: RegisterState, rise: Sample, limits: Limits) -> RegisterState:
+    """Treat falls as recent again if a rise has their size and is too steep for an appliance."""
+    if state.fall is None or state.recent_fall:
+        return state
+    fall_milliwh, interval_ms = state.fall.milliwh, rise.at_ms - state.last.at_ms
+    if fall_milliwh <= _APPLIANCE_W * interval_ms // W_MS_PER_MILLIWH:
+        return state
+    rest_milliwh = rise.milliwh - state.last.milliwh - fall_milliwh
+    load_milliwh = state.load_w * interval_ms // W_MS_PER_MILLIWH
+    # A step exceeds its fall by the present load, and by the energy of the restart's outage.
+    most_milliwh = load_milliwh * 3 // 2 + fall_milliwh // 4
+    tolerance = find_tolerance(state, rise, limits)
+    if not -tolerance <= rest_milliwh <= most_milliwh + tolerance:
+        return state
+    return state._replace(fall=Sample(state.last.at_ms, fall_milliwh))
+
+
 def add_reset_to_falls(state: RegisterState, rise: Sample, limits: Limits) -> RegisterState:
     """Treat a recent reset as a fall, if a rise ends at the true value or at a saved one.
 
@@ -38,12 +55,12 @@ def add_reset_to_falls(state: RegisterState, rise: Sample, limits: Limits) -> Re
 
 
 def may_step_back(state: RegisterState, rise: Sample, after: Sample, limits: Limits) -> bool:
-    """Return whether a rise follows a recent fall, and may be more than the load around it.
+    """Return whether a rise may undo a fall, and may be more than the load around it.
 
     Args:
         after: the next reading, or `rise` itself until that has arrived.
     """
-    if add_reset_to_falls(state, rise, limits).recent_fall is None:
+    if add_reset_to_falls(recall_falls(state, rise, limits), rise, limits).recent_fall is None:
         return False
     interval_ms = rise.at_ms - state.last.at_ms
     load_w = max(_find_loads_w(state, rise, after, limits)) if interval_ms <= MAX_PERIOD_MS else 0

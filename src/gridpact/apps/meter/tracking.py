@@ -11,7 +11,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from gridpact.apps.meter.falls import add_reset_to_falls, find_step_back, may_step_back
+from gridpact.apps.meter.falls import (
+    add_reset_to_falls,
+    find_step_back,
+    may_step_back,
+    recall_falls,
+)
 from gridpact.apps.meter.plausibility import (
     HOUR_MS,
     MAX_PERIOD_MS,
@@ -295,7 +300,7 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
 
 def _offset_falls(state: RegisterState, rise: Sample, after: Sample, limits: Limits) -> Update:
     """Count a doubtful rise as estimated, less the part that undoes the register's falls."""
-    state = add_reset_to_falls(state, rise, limits)
+    state = add_reset_to_falls(recall_falls(state, rise, limits), rise, limits)
     step_milliwh = find_step_back(state, rise, after, limits)
     fall = state.fall and Sample(state.fall.at_ms, state.fallen_milliwh - step_milliwh)
     stepped = state._replace(last=Sample(state.last.at_ms, state.last.milliwh + step_milliwh))
@@ -308,7 +313,7 @@ def _offset_falls(state: RegisterState, rise: Sample, after: Sample, limits: Lim
         update = skip_gap(state, rise, limits)
     increase = rise.milliwh - state.last.milliwh
     skipped_milliwh = increase - (update.state.total_milliwh - state.total_milliwh)
-    warning = f"after its recent fall, the register rose by {format_kwh(increase)} at once; "
+    warning = f"after an earlier fall, the register rose by {format_kwh(increase)} at once; "
     if skipped_milliwh:
         warning += _describe_skipped(skipped_milliwh)
     else:

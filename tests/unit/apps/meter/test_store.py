@@ -386,9 +386,33 @@ def test_register_that_freezes_alone_after_a_fall_loses_at_most_the_fall(store):
     assert 11 * 225 - 5 - 100 <= sum_import_wh(store) <= 11 * 225
 
 
-def test_fall_is_forgotten_after_a_day(store):
-    feed(store, 0, 90_001, lag_behind({1200: -3, 88_500: 0.5}), 60)
-    assert list_slots(store)[98] == (98, 725, 0, True)
+@pytest.mark.parametrize(
+    ("fall_kwh", "load_wh"),
+    [(3, 500), (0.3, 500), (0.06, 50)],
+    ids=["less than the fall", "more than the fall", "a kettle"],
+)
+def test_load_more_than_a_day_after_a_fall_is_measured(store, fall_kwh, load_wh):
+    feed(store, 0, 90_001, lag_behind({1200: -fall_kwh, 88_500: load_wh / 1000}), 60)
+    assert list_slots(store)[98] == (98, 225 + load_wh, 0, True)
+
+
+@pytest.mark.parametrize(("fall_kwh", "period_s"), [(0.5, 60), (1, 60), (3, 60), (1, 300)])
+def test_step_back_up_more_than_a_day_later_is_not_counted(store, fall_kwh, period_s):
+    feed(store, 0, 90_001, lag_behind({1200: -fall_kwh, 88_500: fall_kwh}), period_s)
+    assert sum_import_wh(store) == 100 * 225
+    assert 98 in list_estimated(store)
+    assert any(at_s >= START_S + 88_500 for at_s, _ in store.remarks(0))
+
+
+def test_lasting_load_with_steps_of_an_old_fall_is_measured(store):
+    """Half an hour of 18 kW more draws 300 Wh between two readings."""
+
+    def read(at_s):
+        load_kwh = min(max(at_s - 88_200, 0), 1800) / 200
+        return {"day": lag_behind({1200: -0.315})(at_s)["day"] + load_kwh, "sun": 700}
+
+    feed(store, 0, 90_901, read, 60)
+    assert list_slots(store)[98:100] == [(98, 4725, 0, True), (99, 4725, 0, True)]
 
 
 def test_catch_up_beyond_the_value_before_a_fall_is_counted_once_the_meter_was_found(store):
