@@ -221,11 +221,14 @@ RARE_SEEDS = (
     20,  # a kill between two topics, just before a frozen value
     170,  # zeros just after an exchange
     1272,  # one message between a frozen value and a long dropout
+    80_774,  # a meter of whole kWh catches up, and happens to step again in the next message
 )
-FROZEN_AT_SAVED_VALUE = 40_939
-"""A register rests at its saved value, and passes its former one during an outage."""
-ZEROS_AFTER_FIRST_RISE = 60_901
-"""An hourly meter sends zeros just after a register's first rise at a new source."""
+RARE_RESTART_SEEDS = (
+    40_939,  # a register rests at its saved value, and passes its former one during an outage
+    60_901,  # an hourly meter sends zeros just after a register's first rise at a new source
+    80_062,  # a load starts during zeros, which a meter of whole kWh does not show at once
+    91_298,  # an hourly meter's load ends with a rise of the size of its fall
+)
 
 
 @cases("seed", [*range(12), *RARE_SEEDS], sorted(set(range(12, 500)).difference(RARE_SEEDS)))
@@ -237,7 +240,7 @@ def test_energy_is_never_invented_and_measured_slots_are_true(seed, tmp_path):
     check_slots(home, device, slots)
 
 
-@cases("seed", [*range(20), FROZEN_AT_SAVED_VALUE, ZEROS_AFTER_FIRST_RISE], range(20, 500))
+@cases("seed", [*range(20), *RARE_RESTART_SEEDS], range(20, 500))
 def test_restarts_and_changes_of_source_lose_only_their_outage(seed, tmp_path):
     rng = Random(seed)
     home = Home(rng)
@@ -272,9 +275,9 @@ def find_first_rise(device, event, register):
     """
     _, end_s = find_outage(device, event)
     first = device.read_counter(register, end_s)
+    old = device.read_meter(register, find_interval(device, event.start_s)[0])
     for at_s in device.true_times_s:
         if at_s > end_s and (value := device.read_counter(register, at_s)) > first:
-            old = device.read_meter(register, event.start_s)
             is_certain = event.kind == "saved" and not first < old <= value + 10_000
             return None if is_certain else (end_s, at_s)
     return None
@@ -298,7 +301,7 @@ def check_slots(home, device, slots):
         find_outage(device, event) for event in device.events if is_hidden(device, event)
     )
     unnoticed += list_overlapping_slots(
-        find_interval(device, step) for step in device.steps if lacks_fall(device, step.event)
+        find_interval(device, step.at_s) for step in device.steps if lacks_fall(device, step.event)
     )
 
     for direction in Direction:
@@ -320,11 +323,22 @@ def check_slots(home, device, slots):
                 true_wh = home.count_wh(direction, at_s, at_s + SLOT_S)
                 assert abs(by_start[at_s] - true_wh) <= 2 * step_wh + peak_w / 60, at_s
 
-    if device.resolution < KWH:
+    if device.resolution < KWH and not rests_after_reset(home, device):
         assert end_s >= END_S - 2 * period_s - 2 * SLOT_S
     if period_s <= 60:
         for at_s in healthy:
             assert at_s >= end_s or slots[at_s].quality is Quality.MEASURED, at_s
+
+
+def rests_after_reset(home, device):
+    """Return whether the meter never counts from its new values, so that its slots must wait."""
+    resets_s = [event.end_s for event in device.events if event.kind == "zero"]
+    return any(
+        not any(
+            home.count_wh(direction, at_s, END_S - 2 * device.period_s) for direction in Direction
+        )
+        for at_s in filter(None, [*resets_s, device.exchange_s])
+    )
 
 
 def list_overlapping_slots(periods):
@@ -344,9 +358,9 @@ def is_hidden(device, event):
     )
 
 
-def find_interval(device, step):
-    """Return the times of the true readings that enclose a step."""
-    index = bisect_left(device.true_times_s, step.at_s)
+def find_interval(device, at_s):
+    """Return the times of the true readings that enclose a moment."""
+    index = bisect_left(device.true_times_s, at_s)
     return device.true_times_s[index - 1], device.true_times_s[index]
 
 
@@ -366,7 +380,7 @@ def count_load_like_wh(home, device, direction):
     """Return the size of the steps that may be a load, or the catch-up of a frozen device."""
     total_wh = 0
     for step, register in product(device.steps, REGISTERS):
-        start_s, end_s = find_interval(device, step)
+        start_s, end_s = find_interval(device, step.at_s)
         rises = [
             at_s
             for at_s in range(end_s - 1700, start_s, device.period_s)
@@ -400,7 +414,18 @@ def count_outage_wh(device, direction, changed):
                     milliwh += device.read_meter(register, end_s)
                     milliwh -= device.read_meter(register, max(start_s, counted_s))
                     counted_s = end_s
+            milliwh += sum(count_spread_milliwh(device, register, at_s) for at_s in changed)
     return milliwh / 1000
+
+
+def count_spread_milliwh(device, register, at_s):
+    """Return the earlier energy that is spread into the slot of a change, after a gap in it."""
+    before_s, after_s = find_interval(device, at_s)
+    if not any(after_s < event.start_s <= at_s + SLOT_S + 60 for event in device.events):
+        return 0
+    before, true, after = (device.read_meter(register, time) for time in (before_s, at_s, after_s))
+    interpolated = before + (after - before) * (at_s - before_s) / (after_s - before_s)
+    return max(0, true - interpolated)
 
 
 def list_healthy_slots(home, device):

@@ -11,6 +11,7 @@ from __future__ import annotations
 from gridpact.apps.meter.plausibility import (
     MAX_PERIOD_MS,
     MINUTE_MS,
+    find_hidden_load_w,
     find_max_lag,
     find_tolerance,
     is_load,
@@ -81,7 +82,9 @@ def find_step_back(state: RegisterState, rise: Sample, after: Sample, limits: Li
     rest_milliwh = increase - state.fallen_milliwh
     if span_ms <= _MAX_UNSEEN_MS:
         appliance_milliwh = _APPLIANCE_W * (rise.at_ms - state.last.at_ms) // W_MS_PER_MILLIWH
-        is_step = rest_milliwh >= -tolerance or increase > appliance_milliwh
+        hidden_w = find_hidden_load_w(state, rise, after, limits)
+        hidden_milliwh = hidden_w * span_ms // W_MS_PER_MILLIWH
+        is_step = rest_milliwh >= -tolerance or increase > max(appliance_milliwh, hidden_milliwh)
     else:  # Only a steady load shows that the rise has the size of the falls.
         least_milliwh = high_milliwh * 2 // 3 - tolerance
         # A step exceeds its fall by the energy of the restart's outage, which is usually small.

@@ -18,6 +18,8 @@ MAX_PERIOD_MS = 330_000
 """Longest reading interval that distinguishes a load from a jump; Tasmota's is 300 s."""
 _MAX_UNSAVED_MS = 15 * MINUTE_MS
 """A saved value lags by at most this time at the highest power: by default 25 kWh, a home's day."""
+_CHARGER_W = 22_000
+"""Power of a home's largest load. One step of a coarse register is no evidence of more."""
 
 
 def is_plausible(before: Sample, after: Sample, limits: Limits) -> bool:
@@ -77,6 +79,20 @@ def is_load(state: RegisterState, rise: Sample, load_milliwh: int, limits: Limit
     """Return whether a load, which may vary by half, explains a register's rise."""
     increase = rise.milliwh - state.last.milliwh
     return increase <= find_tolerance(state, rise, limits) + load_milliwh * 3 // 2
+
+
+def find_next_load(state: RegisterState, rise: Sample, after: Sample, limits: Limits) -> int:
+    """Return the mWh drawn after a rise; a step of a coarse register may be mostly older energy."""
+    shown_milliwh = max(0, after.milliwh - rise.milliwh)
+    rounding_milliwh = find_tolerance(state, rise, limits) - limits.noise_milliwh
+    charger_milliwh = _CHARGER_W * (after.at_ms - rise.at_ms) // W_MS_PER_MILLIWH
+    return min(shown_milliwh, max(shown_milliwh - rounding_milliwh, charger_milliwh))
+
+
+def find_hidden_load_w(state: RegisterState, rise: Sample, after: Sample, limits: Limits) -> int:
+    """Return the power that a coarse register may not yet show in the reading after a rise."""
+    rounding_milliwh = find_tolerance(state, rise, limits) - limits.noise_milliwh
+    return min(_CHARGER_W, rounding_milliwh * W_MS_PER_MILLIWH // max(1, after.at_ms - rise.at_ms))
 
 
 def find_tolerance(state: RegisterState, sample: Sample, limits: Limits) -> int:

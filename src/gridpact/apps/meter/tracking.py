@@ -22,6 +22,7 @@ from gridpact.apps.meter.plausibility import (
     MAX_PERIOD_MS,
     MINUTE_MS,
     can_continue,
+    find_next_load,
     find_tolerance,
     has_counted,
     is_impossible,
@@ -275,7 +276,7 @@ def _confirm_rise(state: RegisterState, rise: Sample, sample: Sample, limits: Li
     # A load that has just started draws about as much in the next interval. A catch-up does not.
     next_ms = sample.at_ms - rise.at_ms
     period_ms = min(rise.at_ms - state.last.at_ms, next_ms, state.period_ms or next_ms)
-    load_milliwh = max(0, sample.milliwh - rise.milliwh) * period_ms // next_ms
+    load_milliwh = find_next_load(state, rise, sample, limits) * period_ms // next_ms
     may_be_load = is_load(state, rise, load_milliwh, limits)
     is_certain_load = may_be_load and next_ms <= MAX_PERIOD_MS
     if _is_unproven(state) and not is_certain_load:
@@ -319,8 +320,11 @@ def _offset_falls(state: RegisterState, rise: Sample, after: Sample, limits: Lim
     else:
         warning += "this estimate may include a step back up, so energy may be counted twice"
     # The rise says nothing about the load or the last digit, and must not explain the next one.
+    # Only a device that reports rarely has no other way to show its load.
+    is_only_news = not skipped_milliwh and state.period_ms > MAX_PERIOD_MS
+    load_w = update.state.load_w if is_only_news else state.load_w
     offset = update.state._replace(
-        fall=fall, lost=True, load_w=state.load_w, resolution_milliwh=state.resolution_milliwh
+        fall=fall, lost=True, load_w=load_w, resolution_milliwh=state.resolution_milliwh
     )
     return Update(offset, update.boundaries, warning)
 
