@@ -439,9 +439,12 @@ def list_healthy_slots(home, device):
 
     periods = [fault[:2] for fault in device.faults + device.events]
     periods += [(step.at_s, step.at_s) for step in device.steps]
-    for event, register in product(device.events, REGISTERS):
-        if (rise := find_first_rise(device, event, register)) and event.kind == "saved":
-            periods.append((rise[1], rise[1]))
+    for event in device.events:
+        rises = filter(None, (find_first_rise(device, event, register) for register in REGISTERS))
+        rises_s = sorted(end_s for _, end_s in rises)
+        # A restart from zero looks like a lost meter until the first of the registers counts.
+        breaks_s = {"saved": rises_s, "zero": rises_s[:1], "source": []}[event.kind]
+        periods += [(at_s, at_s) for at_s in breaks_s]
     return [
         at_s
         for at_s in range(0, END_S, SLOT_S)
