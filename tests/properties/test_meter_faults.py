@@ -321,13 +321,28 @@ def check_slots(home, device, slots):
                 ends_s = [end for start, end, _ in device.faults if start <= at_s + SLOT_S < end]
                 peak_w = home.find_peak_w(at_s - 60, max([at_s + SLOT_S, *ends_s]) + 60)
                 true_wh = home.count_wh(direction, at_s, at_s + SLOT_S)
-                assert abs(by_start[at_s] - true_wh) <= 2 * step_wh + peak_w / 60, at_s
+                hidden_wh = max(peak_w / 60, count_hidden_catch_up_wh(home, device, at_s))
+                assert abs(by_start[at_s] - true_wh) <= 2 * step_wh + hidden_wh, at_s
 
     if device.resolution < KWH and not rests_after_reset(home, device):
         assert end_s >= END_S - 2 * period_s - 2 * SLOT_S
     if period_s <= 60:
         for at_s in healthy:
             assert at_s >= end_s or slots[at_s].quality is Quality.MEASURED, at_s
+
+
+def count_hidden_catch_up_wh(home, device, at_s):
+    """Return a catch-up that a device of five minutes shows exactly as it shows a starting load."""
+    for start_s, end_s, kind in device.faults:
+        before_s, after_s = find_interval(device, start_s)[0], find_interval(device, end_s)[1]
+        if device.period_s == 300 and kind == "frozen" and before_s - SLOT_S < at_s < after_s:
+            rises_wh = [
+                sum(home.count_wh(direction, *period) for direction in Direction)
+                for period in ((before_s, after_s), (after_s, after_s + 300))
+            ]
+            if rises_wh[0] <= 1.5 * rises_wh[1]:
+                return rises_wh[0]
+    return 0
 
 
 def rests_after_reset(home, device):
