@@ -377,6 +377,36 @@ def test_load_that_may_be_a_step_is_counted_as_an_estimate(store, load_kwh, sile
     assert len(store.remarks(0)) == 2
 
 
+def test_load_that_was_estimated_does_not_explain_the_next_step(store):
+    """A car charges during an outage, and the register steps back up just after it."""
+    read = lag_behind({1200: -0.4, 2900: 8, 10_500: 0.4})
+    feed(store, 0, 2701, read, 300)
+    feed(store, 10_200, 12_601, read, 300)
+    assert sum_import_wh(store) == 14 * 225 + 8000
+
+
+def round_down_to_tenths(read):
+    """Return the registers as a meter with one decimal shows them."""
+    return lambda at_s: {name: int(kwh * 10) / 10 for name, kwh in read(at_s).items()}
+
+
+def test_parts_of_a_step_are_not_counted_on_a_coarse_register(store):
+    feed(store, 0, 9001, round_down_to_tenths(lag_behind({1200: -3, 3000: 1, 6000: 2})), 60)
+    assert abs(sum_import_wh(store) - 10 * 225) <= 100
+
+
+@pytest.mark.parametrize("first_kwh", [8000.11, 8000.13, 8000.15])
+def test_charger_that_starts_on_a_coarse_register_is_measured(store, first_kwh):
+    """At 11 kW, the register rises by one step or by two in a minute."""
+
+    def read(at_s):
+        return {"day": first_kwh + max(0, at_s - 3600) * 11 / 3600}
+
+    feed(store, 0, 5401, round_down_to_tenths(read), 60)
+    assert list_slots(store)[:4] == [(n, 0, 0, True) for n in range(4)]
+    assert (sum_import_wh(store), list_estimated(store)) == (5500, [])
+
+
 def test_register_that_freezes_alone_after_a_fall_loses_at_most_the_fall(store):
     def read(at_s):
         day = lag_behind({1200: -0.1})(1800 if 1800 < at_s < 9000 else at_s)["day"]
