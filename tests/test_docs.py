@@ -47,11 +47,12 @@ def lines_of(code: str) -> str:
     return "\n".join(line.strip() for line in code.splitlines())
 
 
-def test_every_page_is_in_the_index_or_the_contents_once() -> None:
-    texts = ((ROOT / "docs" / name).read_text("utf-8") for name in ("index.md", "contents.md"))
+def test_every_page_is_in_the_contents_of_one_book() -> None:
+    books = ("study-book.md", "community-book.md", "hosting-book.md", "reference.md")
+    texts = ((ROOT / "docs" / name).read_text("utf-8") for name in books)
     lists = "".join(re.findall(r"(?m)^(?:-|\d\.) .*", "".join(texts)))
     paths = (path.relative_to(ROOT / "docs") for path in (ROOT / "docs").rglob("*.md"))
-    pages = [path for path in paths if path.parts[0] not in {"adr", "index.md"}]
+    pages = [path for path in paths if path.parts[0] not in {"adr", "index.md", *books}]
     listed = re.findall(r"\]\(((?!adr/)[\w/-]+\.md)\)", lists)
     assert sorted(map(Path, listed)) == sorted(pages)
     # The file name alone is the topic of `gridpact manual` and the page's name in the site.

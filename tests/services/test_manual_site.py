@@ -26,3 +26,22 @@ def test_pages_are_searched_with_the_keyboard_alone(tmp_path: Path, browser: Bro
     assert page.locator("#found").is_hidden()
     assert all(url.startswith("file:") for url in asked)
     page.close()
+
+
+def test_a_book_searches_other_books_only_as_a_last_resort(
+    tmp_path: Path, browser: Browser
+) -> None:
+    assert call("manual", "--site", tmp_path / "manual").code == 0
+    page = browser.new_page()
+
+    def search(book: str, words: str) -> set[str]:
+        page.goto((tmp_path / "manual" / f"{book}-book.html").as_uri())
+        page.get_by_label("Search").fill(words)
+        links = page.locator("#found a")
+        links.first.wait_for()
+        return {str(link.get_attribute("href")).partition(".")[0] for link in links.all()}
+
+    assert "members" in search("community", "erase member")
+    assert "members" not in search("hosting", "erase member")
+    assert "community" in search("study", "treasurer passphrase computer fails replaced")
+    page.close()

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Mapping
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_text
 from gridpact.core.output_files import list_unhashed, replace_output, require_output_folder
+
+_NEAREST_MAX = 5
 
 
 def manual(
@@ -26,25 +31,23 @@ def manual(
 
     Example: `gridpact manual meter-files`, `gridpact manual --site out/manual`
     """
-    from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages, read_markdown
+    from gridpact.apps.manual.sources import manual_pages, read_markdown
 
     pages = manual_pages()
     if site is not None:
         _write_site(pages, site)
         return
-    known = {path.stem.lower(): source for source, path in pages.items() if _is_listed(source)}
+    known = {path.stem.lower(): path for source, path in pages.items() if _is_listed(source)}
     if page is None:
-        width = max(map(len, known))
-        for name, source in known.items():
-            lines = read_markdown(pages[source]).splitlines()
-            title = next(line for line in lines if line.startswith("#"))
-            sys.stdout.write(f"{name:{width}}  {title.lstrip('# ').rstrip()}\n")
+        _list_topics(known)
         return
     name = page.rpartition("/")[2].removesuffix(".md").lower()
-    name = RENAMED_PAGES.get(name, name)
     if name not in known:
-        raise InputError([Problem("manual", f"{page!r} is not one of: {', '.join(known)}")])
-    text = read_markdown(pages[known[name]])
+        nearest = ", ".join(_find_nearest(name, known))
+        hint = f"The nearest topics are: {nearest}. " if nearest else ""
+        message = f"there is no topic {page!r}. {hint}`gridpact manual` lists all topics"
+        raise InputError([Problem("manual", message)])
+    text = read_markdown(known[name])
     if not sys.stdout.isatty():
         sys.stdout.write(text)
         return
@@ -52,6 +55,33 @@ def manual(
     from rich.markdown import Markdown
 
     Console().print(Markdown(text))
+
+
+def _list_topics(known: Mapping[str, Path]) -> None:
+    """Print the topics of each book with their titles, in the order of the book's contents."""
+    width = max(map(len, known))
+    for book in re.findall(r"(?m)^## \[.*\]\((.+)\.md\)", read_text(known["index"])):
+        listed = re.findall(
+            r"(?m)^- \[.*?\]\((?!adr/)[\w./-]*?([\w-]+)\.md\)", read_text(known[book])
+        )
+        sys.stdout.write(f"{book:{width + 2}}  {_read_headings(known[book])[0]}\n")
+        for name in map(str.lower, listed):
+            sys.stdout.write(f"  {name:{width}}  {_read_headings(known[name])[0]}\n")
+
+
+def _find_nearest(name: str, known: Mapping[str, Path]) -> list[str]:
+    """Return the topics with a similar name, and then those with its words in a heading."""
+    words = re.findall(r"\w+", name)
+    nearest = get_close_matches(name, known, cutoff=0.75)
+    for topic, path in known.items():
+        headings = [topic, *map(str.lower, _read_headings(path))]
+        if words and any(all(word in heading for word in words) for heading in headings):
+            nearest.append(topic)
+    return list(dict.fromkeys(nearest or get_close_matches(name, known)))[:_NEAREST_MAX]
+
+
+def _read_headings(path: Path) -> list[str]:
+    return re.findall(r"(?m)^#+ (.+)", read_text(path))
 
 
 def _is_listed(source: str) -> bool:

@@ -1,4 +1,4 @@
-// Searches all pages without a server. The index is a script of its own, loaded when somebody searches.
+// Searches the manual without a server. The index is a script of its own, loaded when somebody searches.
 const field = document.getElementById("search");
 const found = document.getElementById("found");
 const SHOWN = 12;
@@ -47,7 +47,10 @@ function search() {
   if (found.hidden || typeof sections === "undefined") return;
   const ranked = sections.map((section) => [rank(words, section), section]).filter(([points]) => points);
   ranked.sort(([a], [b]) => b - a);
-  found.replaceChildren(...ranked.slice(0, SHOWN).map(([, section]) => link(section, words)));
+  // A book searches itself and the reference, and the other books only if that finds nothing.
+  const own = document.body.dataset.book;
+  const nearby = ranked.filter(([, [, , , , , book]]) => !own || !book || book === own);
+  found.replaceChildren(...(nearby.length ? nearby : ranked).slice(0, SHOWN).map(([, section]) => link(section, words)));
   if (!ranked.length) found.textContent = "No page has all of these words.";
 }
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from functools import cache
-from pathlib import PurePosixPath
 from typing import Any
 from urllib.parse import urljoin
 
@@ -13,10 +12,9 @@ from litestar.connection import ASGIConnection
 from litestar.exceptions import NotFoundException
 from litestar.handlers import BaseRouteHandler
 from litestar.params import FromPath
-from litestar.response import Redirect
 from markupsafe import Markup
 
-from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages, read_markdown
+from gridpact.apps.manual.sources import manual_pages, read_markdown
 from gridpact.apps.web.credentials.accounts import Role
 from gridpact.apps.web.framework.rendering import render
 from gridpact.apps.web.framework.request_context import WebRequest, get_context, only
@@ -38,10 +36,6 @@ def show_manual(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     """Show a page or an image. Addresses follow the manual's folders, so its links work."""
     source = f"docs{name}"
     if (path := manual_pages().get(source)) is None:
-        successor = RENAMED_PAGES.get(PurePosixPath(name).stem)
-        for other, file in manual_pages().items():
-            if successor and file.name == f"{successor}.md":
-                return Redirect(f"/manual{other.removeprefix('docs')}")
         raise NotFoundException
     if path.suffix in _IMAGE_TYPES:
         return Response(path.read_bytes(), media_type=_IMAGE_TYPES[path.suffix])

@@ -1,10 +1,9 @@
-"""Build the manual's site: page layout, navigation by audience, previous and next links, search."""
+"""Build the manual's site: page layout, navigation by book, previous and next links, search."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from functools import partial
 from importlib.resources import files
 from pathlib import Path
@@ -12,12 +11,12 @@ from pathlib import Path
 import msgspec
 
 from gridpact.apps.manual.parser import Page, Section, read_page
-from gridpact.apps.manual.sources import RENAMED_PAGES, read_markdown
+from gridpact.apps.manual.sources import read_markdown
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
 
-_START, _ALL_PAGES = "index.html", "contents.html"
-"""The start page, whose sections and links define the navigation."""
+_START = "index.html"
+"""The start page. Each of its headings links to the contents of a book."""
 _POLICY = (
     "default-src 'none'; script-src 'self' file:; style-src 'self' file: 'unsafe-inline'; "
     "img-src 'self' file: data:; base-uri 'none'; form-action 'none'"
@@ -46,25 +45,29 @@ def site_of(sources: Mapping[str, Path]) -> dict[str, bytes]:
             pages.append(read_page(source, read_markdown(path), names))
         else:
             pictures[names[source]] = path.read_bytes()
-    groups = _collect_groups({page.name: page for page in pages})
+    books = _collect_books({page.name: page for page in pages})
     assets = files(__package__)
     texts = {
-        **{f"{old}.html": _render_redirect(f"{new}.html") for old, new in RENAMED_PAGES.items()},
-        **{page.name: _page(page, groups) for page in pages},
+        **{page.name: _page(page, books) for page in pages},
         "manual.css": css_variables() + (assets / "manual.css").read_text(encoding="utf-8"),
         "manual.js": (assets / "manual.js").read_text(encoding="utf-8"),
-        "search-index.js": _search_index(pages),
+        "search-index.js": _search_index(pages, books),
     }
     return {name: text.encode() for name, text in texts.items()} | pictures
 
 
-def _collect_groups(pages: Mapping[str, Page]) -> list[Section]:
-    """Return the lists of the first page and of the contents; those with one title are joined."""
-    groups: dict[str, Section] = {}
-    for section in (*pages[_START].sections[1:], *pages[_ALL_PAGES].sections[1:]):
-        earlier = groups[section.title].links if section.title in groups else []
-        groups[section.title] = replace(section, links=[*earlier, *section.links])
-    return [group for group in groups.values() if group.links]
+def _collect_books(pages: Mapping[str, Page]) -> list[Page]:
+    """Return the pages of contents that the start page links to; the last is the reference's."""
+    return [pages[section.links[0][1]] for section in pages[_START].sections[1:]]
+
+
+def _find_book(page: Page, books: Sequence[Page]) -> Page:
+    """Return the book that lists a page. Unlisted pages belong to the reference."""
+    for book in books:
+        listed = {address for group in book.sections[1:] for _, address in group.links}
+        if page is book or page.name in listed:
+            return book
+    return books[-1]
 
 
 def _file_name(source: str) -> str:
@@ -79,14 +82,8 @@ def _file_name(source: str) -> str:
     return short.replace("/", "-").lower().replace(".md", ".html")
 
 
-def _render_redirect(address: str) -> str:
-    """Render the page that leads a bookmark of a former page to its successor."""
-    refresh = f'<meta http-equiv="refresh" content="0; url={address}">'
-    link = tag("a", "This page has moved.", href=address)
-    return f"<!DOCTYPE html>\n{refresh}{tag('title', 'Moved')}{link}\n"
-
-
-def _page(page: Page, groups: Sequence[Section]) -> str:
+def _page(page: Page, books: Sequence[Page]) -> str:
+    book = _find_book(page, books)
     title = page.sections[0].title
     head = joined(
         Html('<meta charset="utf-8">'),
@@ -101,14 +98,19 @@ def _page(page: Page, groups: Sequence[Section]) -> str:
     field = Html(
         '<input type="search" id="search" placeholder="Search" aria-label="Search" hidden>'
     )
-    parts = _contents(page), page.html, _neighbours(page, groups)
+    parts = (
+        Html() if page is book else _contents(page),
+        page.html,
+        _neighbours(page, book.sections[1:]),
+    )
     body = tag(
         "body",
         tag("a", "Skip to the text", href="#content", class_="skip"),
         tag("header", tag("a", "gridpact manual", href=_START, class_="name"), field),
         Html('<ol id="found" hidden></ol>'),
-        tag("main", *parts, id="content", class_=page.name == _START and "start"),
-        tag("nav", *map(partial(_group, page), groups), aria_label="All pages"),
+        tag("main", *parts, id="content"),
+        tag("nav", *_navigation(page, books), aria_label="Contents"),
+        data_book=book is not books[-1] and book.name,
     )
     return f"<!DOCTYPE html>\n{tag('html', tag('head', head), body, lang='en')}\n"
 
@@ -120,6 +122,17 @@ def _contents(page: Page) -> Html:
         return Html()
     rows = (tag("li", tag("a", each.title, href=f"#{each.anchor}")) for each in headings)
     return tag("details", tag("summary", "On this page"), tag("ul", *rows), class_="contents")
+
+
+def _navigation(page: Page, books: Sequence[Page]) -> Iterator[Html]:
+    """Render the contents of the page's book. A book also links the reference, and it the books."""
+    own_book = _find_book(page, books)
+    reference = books[-1]
+    for book in books if own_book is reference else (own_book, reference):
+        is_current = book is page and "page"
+        yield tag("h2", tag("a", book.sections[0].title, href=book.name, aria_current=is_current))
+        if book is own_book and page.name != _START:
+            yield from map(partial(_group, page), book.sections[1:])
 
 
 def _group(page: Page, group: Section) -> Html:
@@ -149,11 +162,14 @@ def _neighbour_links(page: Page, groups: Sequence[Section]) -> Iterator[Html]:
                     yield tag("a", text, href=address, rel=rel)
 
 
-def _search_index(pages: Sequence[Page]) -> str:
+def _search_index(pages: Sequence[Page], books: Sequence[Page]) -> str:
     """Render the search index as a script, because pages opened from disk cannot fetch files."""
-    rows = [
-        (page.name, each.anchor, page.sections[0].title, each.title, " ".join(each.texts[1:]))
-        for page in pages
-        for each in page.sections
-    ]
+    rows = []
+    for page in pages:
+        book = _find_book(page, books)
+        book_name = "" if book is books[-1] else book.name
+        for section in page.sections:
+            text = " ".join(section.texts[1:])
+            title = page.sections[0].title
+            rows.append((page.name, section.anchor, title, section.title, text, book_name))
     return f"const sections = {msgspec.json.encode(rows).decode()};\n"

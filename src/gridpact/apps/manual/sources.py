@@ -13,36 +13,6 @@ _ROOT_PAGES = ("README.md", "CHANGELOG.md")
 """Pages in the root of the repository, which a wheel has in the folder of the other pages."""
 _SUFFIXES = {".md", ".png", ".svg"}
 _COMMENT = re.compile(r"^<!-- .* -->\n+", re.MULTILINE)
-RENAMED_PAGES = {
-    "bilateral": "bilateral-contracts",
-    "blocks": "block-orders",
-    "chains": "child-chains",
-    "closing": "monthly-run",
-    "contracts-austria": "contract-law",
-    "contracts-germany": "contract-law",
-    "country": "national-scale",
-    "documents": "python-invoices",
-    "faults": "fault-tolerance",
-    "file-limits": "meter-files",
-    "going-live": "server",
-    "history": "logins",
-    "market-studies": "papers",
-    "microgrid-study": "aeps22",
-    "network": "validators",
-    "payments": "python-invoices",
-    "python-payments": "python-invoices",
-    "qr-bill": "switzerland",
-    "requests": "energy-requests",
-    "start-community": "first-invoices",
-    "start-member": "first-steps-for-members",
-    "start-research": "first-market",
-    "start-validators": "first-validators",
-    "unrecorded-entries": "old-backups",
-}
-"""Current page names by the topic names of earlier releases, which keep working.
-
-A name is looked up once, so a target must be a page and not another former name.
-"""
 
 
 def manual_pages() -> dict[str, Path]:

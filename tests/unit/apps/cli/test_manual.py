@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 import gridpact
 from gridpact.apps.cli import app
 from gridpact.apps.manual.site import site_of
-from gridpact.apps.manual.sources import RENAMED_PAGES, manual_pages
+from gridpact.apps.manual.sources import manual_pages
 from gridpact.core.output_files import FILE_LIST
 
 
@@ -26,10 +26,33 @@ def test_every_page_is_listed_and_can_be_read():
         assert "\n<!--" not in page.stdout
 
 
-def test_an_unknown_page_names_the_others():
-    topic_result = CliRunner().invoke(app, ["manual", "scenarios"])
-    assert topic_result.exit_code
-    assert "scenario" in str(topic_result.exception)
+def test_the_list_has_every_page_under_its_book():
+    lines = call("manual").out.splitlines()
+    books = [line.split()[0] for line in lines if not line.startswith(" ")]
+    assert books == ["study-book", "community-book", "hosting-book", "reference"]
+    names = [line.split()[0] for line in lines]
+    assert names.index("community-book") < names.index("vat") < names.index("hosting-book")
+    pages = [path for source, path in manual_pages().items() if source.startswith("docs/")]
+    topics = {path.stem for path in pages if path.suffix == ".md" and path.parent.name != "adr"}
+    assert sorted(names) == sorted(topics - {"index"} | {"changelog"})
+
+
+@pytest.mark.parametrize(
+    ("typed", "nearest"),
+    [("scenarios", "scenario"), ("qr-bill", "switzerland"), ("bilateral", "bilateral-contracts")],
+)
+def test_an_unknown_topic_names_the_nearest_ones(typed, nearest):
+    result = call("manual", typed)
+    assert result.code == 2
+    assert nearest in result.err
+    assert "glossary" not in result.err
+
+
+@pytest.mark.parametrize("typed", ["zzzz", "", "(*"])
+def test_a_topic_that_is_near_none_names_none(typed):
+    result = call("manual", typed)
+    assert result.code == 2
+    assert "nearest" not in result.err
 
 
 def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path, monkeypatch) -> None:
@@ -43,7 +66,7 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path, monkeypat
     monkeypatch.setattr("gridpact.apps.manual.site.site_of", render_once)
     for _ in range(2):
         assert call("manual", "--site", site).out == f"open {site / 'index.html'}\n"
-    assert set(RELEASED_TOPICS.split()) <= {path.stem for path in site.glob("*.html")}
+    assert (site / "study-book.html").is_file()
     (site / "mine.txt").write_text("kept")
     (site / FILE_LIST).unlink()  # as in the sites of earlier releases
     before = {*site.iterdir(), site / FILE_LIST}
@@ -52,39 +75,6 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path, monkeypat
     (blog := tmp_path / "blog").mkdir()
     (blog / "index.html").write_text("kept")
     assert call("manual", "--site", blog).code == 2
-
-
-RELEASED_TOPICS = """
-accountant accounts aeps22 agents allowances approvals architecture backups bank-statements
-bilateral bilateral-contracts block-orders blocks bookings bookkeeping byzantine-study carbon
-carbon-allowances certificates cesdt23 chains change-requests changelog child-chains closing
-cometbft commands community community-folder community-json community-page community-settings
-comparing contents contract-law contracts-and-requests contracts-austria contracts-germany
-corrections country demo-day devices direct-debits dispatch documents dynamic-prices eda elections
-energy-requests ethereum extending extending-protocols fault-tolerance faults file-limits findings
-first-consortium first-invoices first-market first-steps-for-members first-trades first-validators
-flexible-street formats glossary going-live governance green-certificates grid grid-charges
-grid-limits grid-operators history home-automation how-it-works http-api index installation
-investment invoices keys learning ledger-folder live live-demo logins mailbox market-page
-market-studies market-terms markets member-client member-table members meter meter-files
-meter-formats meter-settings microgrid-study microgrids monthly-run moving national-scale
-neighbour-contracts network office-loss old-backups operating operator-messages orders-csv
-output-files outsourcing papers payments permissions personal-data preferences preview prices
-public-interface python python-actions python-api python-community python-invoices python-payments
-python-transactions
-qr-bill quorums readings readme real-settlement requests research results routing runbook
-running-a-node savings scenario scores security server serving setup-in-the-browser sharing
-simulate-meter-files simulator sources speed standing standing-instructions start-community
-start-member start-research start-validators sun23 sweep switching switzerland tax-profile testing
-trading trading-agent transactions translating troubleshooting unrecorded-entries upgrading
-validator-folder validators vat wang24 witness xiong23
-"""
-
-
-def test_every_topic_is_recorded_as_released():
-    """A new page enters the list at once, so that a later move cannot lose its topic."""
-    listed = {line.split()[0] for line in call("manual").out.splitlines()}
-    assert (listed | set(RENAMED_PAGES)) - set(RELEASED_TOPICS.split()) == set()
 
 
 def test_an_installed_manual_has_each_page_of_the_checkout_once(tmp_path, monkeypatch):
@@ -99,11 +89,6 @@ def test_an_installed_manual_has_each_page_of_the_checkout_once(tmp_path, monkey
     installed = manual_pages()
     assert installed["CHANGELOG.md"].is_relative_to(tmp_path)
     assert {source: path.read_bytes() for source, path in installed.items()} == checkout
-
-
-def test_released_topics_keep_working():
-    for topic in RELEASED_TOPICS.split():
-        assert call("manual", topic).out.startswith("# "), topic
 
 
 @pytest.mark.parametrize(

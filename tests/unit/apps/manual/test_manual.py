@@ -61,6 +61,22 @@ def test_every_link_leads_somewhere(pages: dict[str, PageReferences]) -> None:
     assert not dead, "\n".join(dead)
 
 
+@pytest.mark.parametrize(
+    ("name", "shown", "hidden"),
+    [
+        ("wang24", {"study-book", "sweep", "reference"}, {"community-book", "vat", "server"}),
+        ("vat", {"community-book", "members", "reference"}, {"study-book", "sweep", "server"}),
+        ("hosting-book", {"server", "reference"}, {"study-book", "sweep", "vat"}),
+        ("commands", {"study-book", "community-book", "glossary"}, {"sweep", "vat", "server"}),
+    ],
+)
+def test_the_navigation_shows_only_the_book_of_the_page(site, name, shown, hidden):
+    navigation = site[f"{name}.html"].decode().partition("<nav")[2]
+    linked = {link.removesuffix(".html") for link in PageReferences(navigation).links}
+    assert shown <= linked
+    assert not hidden & linked
+
+
 def test_nothing_is_loaded_from_elsewhere(
     site: dict[str, bytes], pages: dict[str, PageReferences]
 ) -> None:

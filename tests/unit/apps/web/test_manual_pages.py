@@ -24,8 +24,7 @@ def test_signed_in_users_can_open_the_linked_pages_and_nothing_else(folder, tmp_
         commands = client.get("/manual/reference/commands.md").text
         assert "gridpact community init" in commands
         assert "&lt;!--" not in commands
-        merged = client.get("/manual/reference/file-limits.md", follow_redirects=True)
-        assert (merged.status_code, merged.url.path) == (200, "/manual/reference/meter-files.md")
+        assert 'href="community-book.md"' in client.get("/manual/index.md").text
         for name in ("how-to", "%2E%2E/pyproject.toml"):
             assert client.get(f"/manual/{name}").status_code == 404
         client.cookies.clear()
